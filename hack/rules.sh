@@ -52,6 +52,6 @@ without 437 $engine/failures/unhealthy_pools.go Fail ''                      # t
 without 479 $engine/failures/unhealthy_pools.go Fail ''
 without 480 internal/removal/drain/last_ready_pod.go awaitSuccessorOrAcceptDowntime true    # the successor before the last Ready pod
 without 585 $engine/failures/backoff.go byZone nil                  # the counting of refusals in a zone
-without 586 $engine/failures/setback.go Inherit ''                  # the failed pools of pods whose volumes are bound
+without 586 $engine/failures/scheduling_backoff.go Inherit ''                  # the failed pools of pods whose volumes are bound
 without TestNothingIsLaunchedBeforeTheFirstList $engine/lifecycle/handover.go relist now
 exit $status

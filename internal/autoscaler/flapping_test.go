@@ -14,23 +14,23 @@ func restless(_ []capacity.Offering, clusters []*plan.Cluster) []plan.Plan {
 	plans := make([]plan.Plan, len(clusters))
 	for i, c := range clusters {
 		out := &plans[i]
-		out.Allotments = map[string]plan.Allotment{}
+		out.Assignments = map[string]plan.Assignment{}
 		if len(c.Needs) == 0 {
 			continue
 		}
-		allotment := plan.Allotment{Pods: map[string]int32{c.Needs[0].ID: 1}}
+		assignment := plan.Assignment{Pods: map[string]int32{c.Needs[0].ID: 1}}
 		var candidates []string
 		for _, m := range c.Machines {
 			if m.State == plan.MachineActive {
 				candidates = append(candidates, m.ID)
-				out.Allotments[m.ID] = allotment
+				out.Assignments[m.ID] = assignment
 			}
 		}
 		switch {
 		case len(candidates) > 1:
 			out.Reclaims = []plan.ReclaimSet{{Offering: "small", Domain: "a", Candidates: candidates, Surplus: candidates[:1], Count: 1}}
 		case len(c.Machines) < 2:
-			out.Launches = []plan.Launch{{Offering: "small", Domain: "a", Allotment: allotment}}
+			out.Launches = []plan.Launch{{Offering: "small", Domain: "a", Assignment: assignment}}
 		}
 	}
 	return plans

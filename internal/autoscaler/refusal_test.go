@@ -152,13 +152,13 @@ func (p *picky) wantRunning(need string) {
 	}
 }
 
-// learned returns how many setbacks and marks of full machines are stored.
-func (p *picky) learned() (setbacks, marks int) {
+// learned returns how many scheduling back-offs and marks of full machines are stored.
+func (p *picky) learned() (schedulingBackoffs, marks int) {
 	record := p.engine().Record("east")
 	for _, m := range record.Machines {
-		marks += len(m.Allotment.Full)
+		marks += len(m.Assignment.Full)
 	}
-	return len(record.Setbacks), marks
+	return len(record.SchedulingBackoffs), marks
 }
 
 // The scheduler has put three pods on each new node when it stalls.
@@ -174,13 +174,13 @@ func TestAStallTeachesNothing(t *testing.T) {
 			}
 			p.most = func(provider.Request, string) int32 { return 0 }
 			p.run(stall)
-			if setbacks, marks := p.learned(); setbacks == 0 || marks == 0 {
-				t.Fatalf("%d setbacks and %d marks during a stall of %s: the test shows nothing", setbacks, marks, stall)
+			if schedulingBackoffs, marks := p.learned(); schedulingBackoffs == 0 || marks == 0 {
+				t.Fatalf("%d setbacks and %d marks during a stall of %s: the test shows nothing", schedulingBackoffs, marks, stall)
 			}
 			p.most = nil
 			p.run(5 * time.Second)
-			if setbacks, marks := p.learned(); setbacks+marks > 0 {
-				t.Errorf("%d setbacks and %d marks after a stall of %s, spreads %v", setbacks, marks, stall, spreads)
+			if schedulingBackoffs, marks := p.learned(); schedulingBackoffs+marks > 0 {
+				t.Errorf("%d setbacks and %d marks after a stall of %s, spreads %v", schedulingBackoffs, marks, stall, spreads)
 			}
 			p.run(5 * time.Minute)
 			p.wantRunning("web")
@@ -245,7 +245,7 @@ func TestATrialNeedsAFailedAttemptOfItsOwnPodsOrTenMinutes(t *testing.T) {
 }
 
 // A node with room is cordoned, or a pod that is not counted has the room. Meanwhile other pods come and are bound every second.
-func TestAnOldMachineThatGetsNoPodIsNoSetback(t *testing.T) {
+func TestAnOldMachineThatGetsNoPodIsNoSchedulingBackoff(t *testing.T) {
 	for _, busy := range []bool{false, true} {
 		p := newPicky(t)
 		p.pods["web"] = 1
@@ -271,8 +271,8 @@ func TestAnOldMachineThatGetsNoPodIsNoSetback(t *testing.T) {
 		p.want("east", map[machine.State]int{machine.Active: 1, machine.Launched: 1})
 		p.run(time.Minute)
 		p.wantRunning("web")
-		if len(p.engine().Record("east").Setbacks) > 0 {
-			t.Errorf("busy %v: setbacks %+v", busy, p.engine().Record("east").Setbacks)
+		if len(p.engine().Record("east").SchedulingBackoffs) > 0 {
+			t.Errorf("busy %v: setbacks %+v", busy, p.engine().Record("east").SchedulingBackoffs)
 		}
 	}
 }

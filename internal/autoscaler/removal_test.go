@@ -190,7 +190,7 @@ func TestAConsolidationKeepsItsTargetsWhileItsMachinesAreDrained(t *testing.T) {
 	set := plan.ReclaimSet{Offering: "small", Domain: "a", Candidates: ids[:1], Count: 1, Cause: capacity.RemovalConsolidated,
 		Targets: map[string]map[string]int32{ids[2]: pods}}
 	w.plan = func([]capacity.Offering, []*plan.Cluster) []plan.Plan {
-		return []plan.Plan{{Reclaims: []plan.ReclaimSet{set}, Allotments: map[string]plan.Allotment{ids[2]: {Pods: pods, Keeps: 1}}}}
+		return []plan.Plan{{Reclaims: []plan.ReclaimSet{set}, Assignments: map[string]plan.Assignment{ids[2]: {Pods: pods, TargetUsage: 1}}}}
 	}
 	w.start()
 	check := func(when string, draining int, cause string) {

@@ -70,7 +70,7 @@ func TestTheFirstRollUpEndsTheWaitForTheSurvey(t *testing.T) {
 	w, _ := restartWithOmittedSurvey(t)
 	var surveyed []int
 	w.plan = func(offerings []capacity.Offering, clusters []*plan.Cluster) []plan.Plan {
-		surveyed = append(surveyed, len(clusters[0].Standing))
+		surveyed = append(surveyed, len(clusters[0].PodsByNode))
 		return plan.Fleet(offerings, clusters)
 	}
 	w.start()

@@ -119,28 +119,28 @@ func resume(t *testing.T, store *store.Store, sold provider.Offering) *world {
 	return w
 }
 
-func (w *world) allotments(cluster string) map[string]plan.Allotment {
-	out := map[string]plan.Allotment{}
+func (w *world) assignments(cluster string) map[string]plan.Assignment {
+	out := map[string]plan.Assignment{}
 	for _, m := range w.engine().Record(cluster).Machines {
-		out[m.ID] = m.Allotment
+		out[m.ID] = m.Assignment
 	}
 	return out
 }
 
 func (w *world) machineIDs(cluster string) []string {
-	return slices.Sorted(maps.Keys(w.allotments(cluster)))
+	return slices.Sorted(maps.Keys(w.assignments(cluster)))
 }
 
 func TestMachinesOfEveryReleaseKeepTheirPlans(t *testing.T) {
 	onEveryState(t, "*", func(t *testing.T, w *world) {
-		want := map[string]plan.Allotment{}
+		want := map[string]plan.Assignment{}
 		for _, id := range w.machineIDs("steady") {
-			want[id] = plan.Allotment{Pods: map[string]int32{cpuNeed(12, 0).ID: 1, cpuNeed(2, 0).ID: 2}}
+			want[id] = plan.Assignment{Pods: map[string]int32{cpuNeed(12, 0).ID: 1, cpuNeed(2, 0).ID: 2}}
 		}
 		check := func(when string) {
 			t.Helper()
 			w.want("steady", states{machine.Active: 18})
-			if diff := cmp.Diff(want, w.allotments("steady")); diff != "" {
+			if diff := cmp.Diff(want, w.assignments("steady")); diff != "" {
 				t.Errorf("plans %s (-want +got):\n%s", when, diff)
 			}
 		}
@@ -266,7 +266,7 @@ func TestMachinesStayIfTheUpgradedManagerChangesTheIDsOfNeeds(t *testing.T) {
 					w.want(cluster, states{machine.Active: len(ids)})
 					planned := map[string]int32{}
 					want := map[string]int32{}
-					for _, a := range w.allotments(cluster) {
+					for _, a := range w.assignments(cluster) {
 						for need, pods := range a.Pods {
 							planned[need] += pods
 						}
@@ -317,26 +317,26 @@ func TestATightPlanSurvivesNewIDsOfItsNeeds(t *testing.T) {
 	w.want("east", states{machine.Active: 6})
 }
 
-// Release b39c076 kept what it had learned about pending pods in the allotments.
-func TestMarksOfFlatAllotmentsAreConverted(t *testing.T) {
+// Release b39c076 kept what it had learned about pending pods in the assignments.
+func TestMarksOfFlatAssignmentsAreConverted(t *testing.T) {
 	onEveryState(t, "b39c076", func(t *testing.T, w *world) {
 		tight := cpuNeed(4, 0).ID
 		stuck := cpuNeed(12, 0).ID
 		ids := w.machineIDs("tight")
-		if diff := cmp.Diff(map[string]plan.Allotment{
+		if diff := cmp.Diff(map[string]plan.Assignment{
 			ids[0]: {Pods: map[string]int32{tight: 3}, Full: []string{tight}},
 			ids[1]: {Pods: map[string]int32{tight: 1}},
-		}, w.allotments("tight")); diff != "" {
+		}, w.assignments("tight")); diff != "" {
 			t.Errorf("plans (-want +got):\n%s", diff)
 		}
 		for _, when := range []string{"as they are loaded", "after a restart"} {
-			for cluster, want := range map[string]plan.Setback{"tight": {Need: tight}, "stuck": {Need: stuck, Closed: true}} {
-				var got []plan.Setback
-				for _, b := range w.engine().Record(cluster).Setbacks {
-					got = append(got, plan.Setback{Need: b.Need, Offering: b.Offering, Domain: b.Domain, Pods: b.Pods,
+			for cluster, want := range map[string]plan.SchedulingBackoff{"tight": {Need: tight}, "stuck": {Need: stuck, Closed: true}} {
+				var got []plan.SchedulingBackoff
+				for _, b := range w.engine().Record(cluster).SchedulingBackoffs {
+					got = append(got, plan.SchedulingBackoff{Need: b.Need, Offering: b.Offering, Domain: b.Domain, Pods: b.Pods,
 						Closed: b.Until.After(w.clock.Now()), HostPort: b.PortUntil.After(w.clock.Now())})
 				}
-				if !slices.Equal(got, []plan.Setback{want}) {
+				if !slices.Equal(got, []plan.SchedulingBackoff{want}) {
 					t.Errorf("%s, cluster %s has the setbacks %+v, want %+v", when, cluster, got, want)
 				}
 			}

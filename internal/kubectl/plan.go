@@ -203,7 +203,7 @@ func unbound(pod *corev1.Pod) *corev1.Pod {
 }
 
 // addCurrentNodes adds the cluster's nodes to the fleets. arriving has the pods that the plan moves to each kept node.
-func (pb *planBuilder) addCurrentNodes(arriving map[string]plan.Allotment, needs map[string]podneeds.Need) {
+func (pb *planBuilder) addCurrentNodes(arriving map[string]plan.Assignment, needs map[string]podneeds.Need) {
 	for _, node := range pb.nodes {
 		group := pb.groupOf(node)
 		pb.Now.add(group)
@@ -364,7 +364,7 @@ func (pb *planBuilder) repack() []capacity.Offering {
 	answers := pb.applyDevices(in, offered, func(node string) *fleetpb.DeviceSupply { return pb.freeSupply(node, snapshot.Needs) })
 	made := plan.Make(offered, in)
 	pb.noteCounted(answers, made.Launches, needs)
-	pb.addCurrentNodes(made.Allotments, needs)
+	pb.addCurrentNodes(made.Assignments, needs)
 	pb.addLaunches(made.Launches, offered, daemons, needs)
 	pb.addVerdicts(made.Verdicts, answers, needs)
 	return offered
@@ -412,7 +412,7 @@ func (pb *planBuilder) addLaunches(launches []plan.Launch, offered []capacity.Of
 		domain := domainOf(o, launch.Domain)
 		labels := labelsOf(o, &launch)
 		node := daemons.New(launch.Offering, labels, o.Taints, o.Allocatable)
-		for id, pods := range launch.Allotment.Pods {
+		for id, pods := range launch.Assignment.Pods {
 			node.Take(&fit.Pod{Profile: podneeds.Profile{Resources: needs[id].Profile.Resources}}, pods)
 		}
 		group := NodeGroup{InstanceType: instanceTypeOf(labels), Nodes: 1, CostPerHour: domain.Cost, allocatable: o.Allocatable, free: node.Free}
@@ -438,8 +438,8 @@ func (pb *planBuilder) addVerdicts(verdicts []plan.Verdict, answers *deviceAnswe
 }
 
 // requestsOf adds up the requests of the pods that are planned on a machine.
-func requestsOf(allotment plan.Allotment, needs map[string]podneeds.Need) (requests capacity.Resources) {
-	for id, pods := range allotment.Pods {
+func requestsOf(assignment plan.Assignment, needs map[string]podneeds.Need) (requests capacity.Resources) {
+	for id, pods := range assignment.Pods {
 		for range pods {
 			requests = requests.Add(needs[id].Profile.Resources)
 		}

@@ -155,7 +155,7 @@ func admits(o *capacity.Offering, p *podneeds.Profile) bool {
 func (pb *planBuilder) noteCounted(a *deviceAnswers, launches []plan.Launch, needs map[string]podneeds.Need) {
 	types := map[string]bool{}
 	for _, launch := range launches {
-		for id := range launch.Allotment.Pods {
+		for id := range launch.Assignment.Pods {
 			if needs[id].Profile.Devices != nil && a.byOffering[launch.Offering] == nil {
 				at := slices.IndexFunc(a.offerings, func(o capacity.Offering) bool { return o.Name == launch.Offering })
 				types[instanceTypeOf(a.offerings[at].Labels)] = true

@@ -107,25 +107,25 @@ func (p *present) start() *steps {
 	snapshot := p.newSnapshot()
 	in, daemons := p.plannerInput(&snapshot)
 	in.IgnoresPlans = p.ignoresPlans()
-	in.Standing = p.survey.Pods
+	in.PodsByNode = p.survey.Pods
 	in.Replicas = p.survey.Replicas
 	in.EvictionWeights = p.survey.EvictionWeights
 	s := &steps{planBuilder: p.planBuilder, in: in, offered: p.offered, daemons: daemons, needs: needsByID(snapshot.Needs),
-		launches: map[string]plan.Launch{}, before: map[string]plan.Allotment{}, drifted: map[string][]string{}}
+		launches: map[string]plan.Launch{}, before: map[string]plan.Assignment{}, drifted: map[string][]string{}}
 	for _, node := range p.nodes {
 		if p.roles[node.Name] == roleStatic {
 			s.static = append(s.static, node)
 			continue
 		}
 		m := p.machineOf(node, daemons)
-		m.Allotment.Pods = in.Standing[node.Name]
+		m.Assignment.Pods = in.PodsByNode[node.Name]
 		if p.roles[node.Name] == roleDrifted {
 			m.Unschedulable = true
 			m.ReclaimRefused = true
 			pool := node.Labels[nodepool.LabelNodePool]
 			s.drifted[pool] = append(s.drifted[pool], m.ID)
 		}
-		s.before[m.ID] = m.Allotment
+		s.before[m.ID] = m.Assignment
 		in.Machines = append(in.Machines, m)
 	}
 	s.answers = p.applyDevices(in, p.offered, p.wholeSupplies(in.Needs))
@@ -170,7 +170,7 @@ func (p *present) machineOf(node *corev1.Node, daemons fit.Cluster) plan.Machine
 func (p *present) setAside(first *plan.Plan) (found bool) {
 	for _, node := range p.nodes {
 		for need, pods := range p.podsByNeed(node) {
-			if p.roles[node.Name] != roleStatic && first.Allotments[node.Name].Pods[need] < pods {
+			if p.roles[node.Name] != roleStatic && first.Assignments[node.Name].Pods[need] < pods {
 				p.roles[node.Name] = roleStatic
 				found = true
 			}
@@ -200,7 +200,7 @@ func (p *present) report(s *steps) {
 	var launches []plan.Launch
 	for _, m := range s.in.Machines {
 		if launch, launched := s.launches[m.ID]; launched {
-			launch.Allotment = m.Allotment
+			launch.Assignment = m.Assignment
 			launches = append(launches, launch)
 			continue
 		}
@@ -213,7 +213,7 @@ func (p *present) report(s *steps) {
 			group.Kept = keptUnserved
 		}
 		group.Kept = cmp.Or(group.Kept, keptNoSaving)
-		group.free = group.free.Add(requestsOf(s.before[m.ID], s.needs)).Sub(requestsOf(m.Allotment, s.needs))
+		group.free = group.free.Add(requestsOf(s.before[m.ID], s.needs)).Sub(requestsOf(m.Assignment, s.needs))
 		p.Drover.add(group)
 		if group.Kept == keptNoSaving && group.isLittleUsed() {
 			p.littleUsed.Insert(node.Name)

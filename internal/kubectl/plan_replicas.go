@@ -17,8 +17,8 @@ func replicasAfter(before *plan.Cluster, machines []plan.Machine) map[string]pod
 	for _, m := range machines {
 		after[m.ID] = podneeds.Replicas{}
 		maps.Copy(after[m.ID], before.Replicas[m.ID])
-		for need, pods := range m.Allotment.Pods {
-			for range pods - before.Standing[m.ID][need] {
+		for need, pods := range m.Assignment.Pods {
+			for range pods - before.PodsByNode[m.ID][need] {
 				gainers[need] = append(gainers[need], m.ID)
 			}
 		}

@@ -55,7 +55,7 @@ type steps struct {
 	drifted map[string][]string
 	// launches has the new machines, and before the pods that the others run now. Both are by machine.
 	launches map[string]plan.Launch
-	before   map[string]plan.Allotment
+	before   map[string]plan.Assignment
 	// verdicts are those of the last plan.
 	verdicts []plan.Verdict
 }
@@ -135,12 +135,12 @@ func (s *steps) costOfRemovedEmpty() (cost float64) {
 }
 
 func (s *steps) plan() plan.Plan {
-	s.in.Review = &plan.Review{Skip: !s.in.Consolidate, Merge: s.in.Consolidate}
+	s.in.Search = &plan.SearchOptions{Skip: !s.in.Consolidate, Merge: s.in.Consolidate}
 	s.in.Limits = s.limits(s.running())
 	s.setBudgets()
 	for i := range s.in.Machines {
 		s.in.Machines[i].Settled = s.in.Consolidate
-		s.in.Machines[i].SavingLasts = savingLasts
+		s.in.Machines[i].SavingsHorizon = savingLasts
 	}
 	return plan.Make(s.offered, s.in)
 }
@@ -176,7 +176,7 @@ func (s *steps) setBudgets() {
 		}
 	}
 	if others > 0 {
-		s.in.Review.Step = max(leastStep, (others+stepShare-1)/stepShare)
+		s.in.Search.MaxReplacements = max(leastStep, (others+stepShare-1)/stepShare)
 	}
 	s.in.GroupMoves = map[string]int32{}
 	for name, machines := range members {
@@ -197,12 +197,12 @@ func (s *steps) setBudgets() {
 func (s *steps) carryOut(made *plan.Plan) (changed bool) {
 	var machines []plan.Machine
 	for _, m := range s.in.Machines {
-		next := made.Allotments[m.ID]
+		next := made.Assignments[m.ID]
 		if len(next.Pods) == 0 && !m.ReclaimRefused {
 			changed = true
 			continue
 		}
-		m.Allotment = next
+		m.Assignment = next
 		machines = append(machines, m)
 	}
 	for _, launch := range made.Launches {
@@ -212,13 +212,13 @@ func (s *steps) carryOut(made *plan.Plan) (changed bool) {
 		o := offeringNamed(s.offered, launch.Offering)
 		// It stays: pods move only once, and it is unknown whether those that were pending may move at all.
 		machines = append(machines, plan.Machine{ID: id, Offering: o.Name, Domain: launch.Domain, State: plan.MachineActive,
-			Labels: labelsOf(o, &launch), Taints: o.Taints, Cost: domainOf(o, launch.Domain).Cost, Allotment: launch.Allotment, ReclaimRefused: true})
+			Labels: labelsOf(o, &launch), Taints: o.Taints, Cost: domainOf(o, launch.Domain).Cost, Assignment: launch.Assignment, ReclaimRefused: true})
 	}
 	s.in.Replicas = replicasAfter(s.in, machines)
 	s.in.Machines = machines
-	s.in.Standing = map[string]map[string]int32{}
+	s.in.PodsByNode = map[string]map[string]int32{}
 	for _, m := range machines {
-		s.in.Standing[m.ID] = m.Allotment.Pods
+		s.in.PodsByNode[m.ID] = m.Assignment.Pods
 	}
 	s.verdicts = made.Verdicts
 	s.bindPlaced()

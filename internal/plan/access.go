@@ -9,8 +9,8 @@ import (
 	"github.com/drover-sh/drover/internal/plan/model"
 )
 
-// usable returns the offerings as the cluster sees them: without the barred ones, and with its reserved machines in the stock.
-func (c *Cluster) usable(offerings []capacity.Offering) []capacity.Offering {
+// usableOfferings returns the offerings that the cluster may use. It leaves out the barred ones, and adds the cluster's reserved machines to the stock.
+func (c *Cluster) usableOfferings(offerings []capacity.Offering) []capacity.Offering {
 	if len(c.Barred)+len(c.Reserved) == 0 {
 		return offerings
 	}

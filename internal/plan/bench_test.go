@@ -109,7 +109,7 @@ func BenchmarkPlanSteady(b *testing.B) {
 			for _, r := range p.Reclaims {
 				surplus += len(r.Surplus)
 			}
-			b.ReportMetric(float64(len(p.Allotments)), "machines")
+			b.ReportMetric(float64(len(p.Assignments)), "machines")
 			b.ReportMetric(float64(len(p.Launches)), "launches")
 			b.ReportMetric(float64(surplus), "surplus")
 		})
@@ -134,7 +134,7 @@ func BenchmarkPlanFleet(b *testing.B) {
 // BenchmarkPlanConsolidate: 100,000 pods of 10,000 shapes on 5,000 machines that are a third full.
 func BenchmarkPlanConsolidate(b *testing.B) {
 	const machines, needs = 5000, 10_000
-	c := plan.Cluster{ID: "c", Standing: map[string]map[string]int32{}}
+	c := plan.Cluster{ID: "c", PodsByNode: map[string]map[string]int32{}}
 	for i := range needs {
 		c.Needs = append(c.Needs, podneeds.Need{ID: fmt.Sprint("need-", i), Count: 10,
 			Profile: podneeds.Profile{Resources: capacity.Resources{corev1.ResourceCPU: int64(100 + i)}}})
@@ -145,9 +145,9 @@ func BenchmarkPlanConsolidate(b *testing.B) {
 		for j := range 20 {
 			pods[c.Needs[(i*20+j*997)%needs].ID]++
 		}
-		c.Standing[id] = pods
+		c.PodsByNode[id] = pods
 		c.Machines = append(c.Machines, plan.Machine{ID: id, Offering: "f2-64", Domain: "a", State: plan.MachineActive,
-			Settled: true, Cost: 20, Allocatable: capacity.Resources{corev1.ResourceCPU: 300_000}, Allotment: plan.Allotment{Pods: pods}})
+			Settled: true, Cost: 20, Allocatable: capacity.Resources{corev1.ResourceCPU: 300_000}, Assignment: plan.Assignment{Pods: pods}})
 	}
 	in := input{Offerings: catalogue(10_000), Clusters: []plan.Cluster{c}}
 	var p decision

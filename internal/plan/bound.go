@@ -9,11 +9,10 @@ import (
 	"github.com/drover-sh/drover/internal/plan/mathutil"
 )
 
-// LowerBound returns a lower bound for the cost of nodes that hold need in total. It assumes that nodes and pods can be
-// divided. Resources that no offering has are ignored.
+// LowerBound returns a lower bound for the cost of nodes that together have the resources in need. It assumes that nodes and pods can be divided.
+// Resources that no offering has are ignored.
 //
-// It solves the dual of the linear program with the simplex method: the highest prices of resources at which no node costs
-// less than its resources.
+// It solves the dual of the linear program with the simplex method: it finds the highest prices of resources at which no node costs less than its resources.
 func LowerBound(offerings []capacity.Offering, need capacity.Resources) float64 {
 	largest := map[corev1.ResourceName]float64{}
 	for name := range need {

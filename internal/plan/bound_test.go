@@ -17,8 +17,8 @@ func TestLowerBound(t *testing.T) {
 	}
 	compute := capacity.Offering{Name: "compute", Cost: 4, Allocatable: size(4, 4)}
 	memory := capacity.Offering{Name: "memory", Cost: 6, Allocatable: size(4, 16)}
-	dear := capacity.Offering{Name: "dear", Cost: 100, Allocatable: size(4, 64)}
-	all := []capacity.Offering{compute, memory, dear}
+	expensive := capacity.Offering{Name: "dear", Cost: 100, Allocatable: size(4, 64)}
+	all := []capacity.Offering{compute, memory, expensive}
 	device := capacity.Resources{"example.com/device": 1}
 	for _, test := range []struct {
 		name      string

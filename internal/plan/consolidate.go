@@ -2,10 +2,8 @@ package plan
 
 import (
 	"cmp"
-	"maps"
 	"math"
 	"slices"
-	"time"
 
 	"github.com/drover-sh/drover/internal/plan/alternatives"
 	"github.com/drover-sh/drover/internal/plan/mathutil"
@@ -14,344 +12,343 @@ import (
 )
 
 const (
-	// minWaste is the least part of a machine's cost that its pods have to leave unused for a consolidation to examine it.
+	// minWaste is the fraction of a machine's cost that its pods have to leave unused, so that a consolidation examines it.
 	minWaste = 0.05
-	// lostShare is the part of its pods, by cost, that a machine has to lose before pods that a consolidation has moved
-	// there may move again.
-	lostShare = 0.2
-	// maxSearch bounds how many hosts a search examines, unless Review.MaxLoads bounds it.
-	maxSearch = 10_000_000
+	// lostFraction is the fraction of its pods, by cost, that a target has to lose before its pods may move again.
+	lostFraction = 0.2
+	// maxSearchEffort bounds how many nodes a search examines, unless SearchOptions.BatchSize bounds the search.
+	maxSearchEffort = 10_000_000
 )
 
-// consolidation looks for machines whose pods can move to free room or to cheaper machines. It starts from where the pods run
-// and decides about all machines at once, except the busy ones. Machines to reclaim are marked as leaving. Those that may get
-// their pods are marked to keep them, so that no pod moves twice.
-type consolidation struct{ *placer }
+// consolidation looks for machines whose pods can move to free room or to cheaper nodes. It starts from where the pods run, and decides about all
+// machines at once, except the busy ones.
+//
+// The method search simulates moves, and returns them as a command. Only the method applyWithinLimits moves pods in the plan. The vacated machines
+// are then leaving, and the nodes that may get their pods become targets, so that no pod moves twice.
+type consolidation struct {
+	*placer
+	// busy has the nodes to or from which pods are on their way. They neither get nor lose pods.
+	busy model.NodeSet
+	// blocked has the nodes whose pods cannot move yet, because their options depend on pods that are on their way.
+	blocked model.NodeSet
+	// deferred has the candidates that are not in this plan's batch.
+	deferred        model.NodeSet
+	disruptionCosts disruptionCosts
+	// retiring has the machines that should run empty.
+	retiring retiringMachines
+	// savings has the hourly savings of each machine that this plan vacates.
+	savings map[*model.Node]float64
+}
 
-// run marks the machines that retire. If Cluster.Consolidate is not set, it only reports in Plan.Wasteful whether moving pods would save enough.
-func (c consolidation) run(plan *Plan) {
+// run selects the machines that retire, and moves pods if that saves enough. If Cluster.Consolidate is not set, it moves no pods, and only sets
+// Plan.FoundSavings.
+func (c *consolidation) run(plan *Plan) {
 	c.keepReturned()
-	defer c.withholdAvoidedSpot()()
-	review := cmp.Or(c.in.Review, &Review{})
-	for _, h := range c.Hosts {
-		model.Assign(c.Placement, &h.Leaving, h.Leaving && h.Pods == 0) // it is needed again if the demand has grown
+	restoreStock := c.withholdAvoidedSpot()
+	defer restoreStock()
+	for _, node := range c.Nodes {
+		model.Assign(c.Placement, &node.Leaving, node.Leaving && node.Pods == 0) // a machine that has got pods is needed again
 	}
 	plan.Memory.search = c.in.Memory.search
-	if !slices.ContainsFunc(c.Hosts, c.wastes) && (review.Skip || !c.repackingSaves()) {
-		if !review.Skip {
-			plan.Reviewed = true
-			plan.Memory.search = laps{}
+	skip := c.in.Search != nil && c.in.Search.Skip
+	maySave := slices.ContainsFunc(c.Nodes, c.isUnderused) || (!skip && c.mergeWouldSave())
+	if !maySave {
+		if !skip {
+			plan.Searched = true
+			plan.Memory.search = cursors{}
 		}
 		return
 	}
-	plan.NeedsStanding = true
-	if review.Skip || !c.Surveyed() || !c.Try(c.startFromSurvey) {
-		keepRetiring(c.placer)
+	plan.NeedsPodsByNode = true
+	if skip || !c.KnowsRunningPods() || !c.Try(c.startFromRunningPods) {
+		c.retiring = stillRetiring(c.placer)
 		return
 	}
-	effort := min(c.Effort, maxSearch)
-	markBusy(c.Placement)
-	c.FollowReplicas()
-	next := laps{retiring: model.Lap{Completed: true}}
-	if c.in.Review != nil {
+	plan.Searched = true
+	c.findBusyNodes()
+	effort := min(c.Effort, maxSearchEffort)
+	next := cursors{retiring: model.Cursor{Completed: true}}
+	if c.in.Search != nil {
 		c.Effort = effort
-		next.retiring = markRetiring(c.placer)
+		c.retiring, next.retiring = c.findRetiring()
 	}
-	plan.Reviewed = true
 	c.Effort = effort
-	c.setTolls()
-	next.moving = c.consolidate(plan)
-	plan.SearchContinues = !next.retiring.Completed || !next.moving.Completed
+	next.consolidation = c.consolidate(plan)
+	plan.SearchContinues = !next.retiring.Completed || !next.consolidation.Completed
 	if !plan.SearchContinues {
-		next = laps{}
+		next = cursors{}
 	}
 	plan.Memory.search = next
 }
 
-// wastes reports whether the price of a host is above what its pods would cost on the best nodes.
-func (c consolidation) wastes(h *model.Host) bool {
-	billed := !h.OnTrial() && !h.Prepaid && (h.Pods > 0 || !h.Reclaiming())
-	return billed && c.billedWorth(h) <= (1-minWaste)*(h.Cost-c.NodePrice)
+// isUnderused reports whether a node costs clearly more than its pods would cost on the best nodes.
+func (c *consolidation) isUnderused(node *model.Node) bool {
+	billed := !node.IsOnlyTrial() && !node.Prepaid && (node.Pods > 0 || !node.Reclaiming())
+	return billed && c.billedMinCost(node) <= (1-minWaste)*(node.Cost-c.NodePrice)
 }
 
-// withholdAvoidedSpot takes away the stock of avoided spot pools, and returns the reverse. Pods that moved there would soon be evicted again.
-func (c consolidation) withholdAvoidedSpot() (restore func()) {
+// withholdAvoidedSpot removes the stock of avoided spot pools, and returns a function that restores it. Pods that moved there would soon be evicted again.
+func (c *consolidation) withholdAvoidedSpot() (restore func()) {
 	withheld := map[*model.Pool]int32{}
-	for _, pl := range c.AllPools {
-		if pl.Avoided && pl.Offering.Spot {
-			withheld[pl] = c.Stock[pl.Index]
-			c.RaiseStock(pl, -withheld[pl])
+	for _, pool := range c.AllPools {
+		if pool.Avoided && pool.Offering.Spot {
+			withheld[pool] = c.Stock[pool.Index]
+			c.RaiseStock(pool, -withheld[pool])
 		}
 	}
 	return func() {
-		for pl, n := range withheld {
-			c.RaiseStock(pl, n)
+		for pool, n := range withheld {
+			c.RaiseStock(pool, n)
 		}
 	}
 }
 
-// consolidate moves the pods whose eviction pays. Machines whose pods may not move yet stay in the next step of the lap that it returns.
-func (c consolidation) consolidate(plan *Plan) model.Lap {
-	before := c.prepareTargets()
-	bill := c.bill()
-	step := c.deferSources()
-	found := c.moveWithinLimits(plan, step)
-	maps.DeleteFunc(found.vacated, func(h *model.Host, _ bool) bool { return h.Leaving })
-	if found.moved {
-		c.repackNewNodes()
-		c.keepTargets(before, c.shareSaving(bill-c.bill()), found.exhaustive && step.Whole)
+// consolidate searches one batch of candidates, and applies as much of the result as the limits allow. It returns the cursor for the next plan.
+func (c *consolidation) consolidate(plan *Plan) model.Cursor {
+	c.disruptionCosts = newDisruptionCosts(c.placer)
+	usageBefore := c.prepareTargets()
+	billBefore := c.bill()
+	batch := c.selectBatch()
+	c.Effort = effortFor(batch, c.Effort)
+	gains := gainCache{}
+	full := c.search(noMoveLimits, gains)
+	plan.FoundSavings = full.saves
+	if !full.saves {
+		return batch.Advance(nil)
 	}
-	return step.Next(found.vacated)
+	plan.ConsolidationContinues = c.mayMovePods() && !c.hasBudget() && c.launchesTooMany(full)
+	if applied, ok := c.applyWithinLimits(full, plan.ConsolidationContinues, batch, gains); ok {
+		c.repackNewNodes()
+		c.savings = divideSavings(applied.moves, billBefore-c.bill())
+		c.markTargets(usageBefore, applied.moves, applied.exhaustive && batch.HasAllMachines)
+	}
+	// The machines that the limits have held back are examined again in the next batch.
+	heldBack := map[*model.Node]bool{}
+	for node := range full.savingsWithin(batch) {
+		if !node.Leaving {
+			heldBack[node] = true
+		}
+	}
+	return batch.Advance(heldBack)
 }
 
-// keepTargets marks the machines that get moved pods. After an exhaustive search, it also marks those that may get one.
-func (c consolidation) keepTargets(before map[*model.Host]usage, moving []*model.Demand, exhaustive bool) {
-	for _, h := range c.Hosts {
-		if h.Leaving || h.Busy || h.Pods == 0 {
+// applyWithinLimits applies the command of a search without limits, if no limit applies. Otherwise it searches again within the limits, and applies
+// that result. inSteps is true if the command launches too many nodes at once. It returns the applied command, or false if no pod may move.
+func (c *consolidation) applyWithinLimits(full command, inSteps bool, batch model.Batch, gains gainCache) (applied command, ok bool) {
+	if !c.mayMovePods() {
+		return command{}, false
+	}
+	replayFull := func() bool {
+		c.Replay(full.changes)
+		return true
+	}
+	if !inSteps && !c.hasBudget() && c.TryProposal(model.Proposal{Pack: replayFull}) {
+		return full, true
+	}
+	maxMoves := c.totalMovesLeft()
+	if inSteps {
+		maxMoves = c.replacementsLeft()
+		if maxMoves == 0 {
+			return command{}, false
+		}
+	}
+	c.Effort = effortFor(batch, maxSearchEffort)
+	limited := c.search(c.limitsFor(full.savingsWithin(batch), maxMoves), gains)
+	limited.exhaustive = false
+	c.Replay(limited.changes)
+	return limited, true
+}
+
+// markTargets marks the nodes that get moved pods as targets. After an exhaustive search, it also marks those to which the scheduler may send one.
+func (c *consolidation) markTargets(before map[*model.Node]usage, moves []move, exhaustive bool) {
+	moving := c.needsOf(moves)
+	for _, node := range c.Nodes {
+		if node.Leaving || c.busy.Has(node) || node.Pods == 0 {
 			continue
 		}
-		if h.Pods > before[h].pods || (exhaustive && c.mayGetAny(h, moving)) {
-			model.Assign(c.Placement, &h.Keeps, max(h.Keeps, before[h].used, 1))
+		if node.Pods > before[node].pods || (exhaustive && c.mayGetAny(node, moving)) {
+			model.Assign(c.Placement, &node.TargetUsage, max(node.TargetUsage, before[node].used, model.NewTargetUsage))
 		}
 	}
 }
 
-// usage is the pods of a host, and their worth in the unit of Allotment.Keeps.
+// usage has the number of a node's pods, and their minimum cost in the unit of Assignment.TargetUsage.
 type usage struct {
 	pods int64
 	used int32
 }
 
-// prepareTargets updates which machines keep their pods, and sets their spare room aside. It returns the usage of the hosts that are not busy.
-func (c consolidation) prepareTargets() map[*model.Host]usage {
-	before := make(map[*model.Host]usage, len(c.Hosts))
-	for _, h := range c.Hosts {
-		if h.Busy {
+// prepareTargets updates which machines are still targets of an earlier consolidation, and sets the spare room of each node aside. It returns the
+// usage of the nodes that are not busy.
+func (c *consolidation) prepareTargets() map[*model.Node]usage {
+	before := make(map[*model.Node]usage, len(c.Nodes))
+	for _, node := range c.Nodes {
+		if c.busy.Has(node) {
 			continue
 		}
-		used := usedBy(h, h.Worth())
-		if lostEnough(h, used) {
-			model.Assign(c.Placement, &h.Keeps, 0)
-		} else if h.Keeps > 0 {
-			model.Assign(c.Placement, &h.Keeps, max(h.Keeps, used))
+		used := targetUsageOf(node, node.MinCost())
+		if hasLostEnoughPods(node, used) {
+			model.Assign(c.Placement, &node.TargetUsage, 0)
+		} else if node.TargetUsage > 0 {
+			model.Assign(c.Placement, &node.TargetUsage, max(node.TargetUsage, used))
 		}
-		if len(h.Loads) > 1 {
-			c.KeepFree(h, model.SpareRoom)
+		if len(node.PodCounts) > 1 {
+			c.KeepFree(node, model.SpareRoom)
 		}
-		before[h] = usage{pods: h.Pods, used: used}
+		before[node] = usage{pods: node.Pods, used: used}
 	}
 	return before
 }
 
-// finding is the result of moveWithinLimits.
-type finding struct {
-	// vacated are the machines that the whole saving removes.
-	vacated map[*model.Host]bool
-	// savings has what the move of each of them saves; 0 in a merge.
-	savings map[*model.Host]float64
-	// moved: pods have moved. exhaustive: the whole saving was made, and the search has left out no machine.
-	moved, exhaustive bool
-}
-
-// moveWithinLimits searches for the whole saving, and sets Wasteful and Unfinished of the plan. It then moves as many pods as the limits on
-// moves allow.
-func (c consolidation) moveWithinLimits(plan *Plan, sources model.Step) (found finding) {
-	moves := cmp.Or(c.in.MaxMoves, int32(len(c.Hosts)))
-	for _, h := range c.Hosts {
-		if h.Leaving {
-			moves--
-		}
-	}
-	limited := c.in.MaxMoves > 0 || len(c.in.GroupMoves) > 0
-	allowed := c.in.Consolidate && !c.in.Held && (!limited || moves > 0)
-	step := c.stepLeft()
-	needsSteps := c.stepCheck(step)
-	gains := singleGains{}
-	whole := func() bool {
-		plan.Wasteful, found.exhaustive = c.search(anyNumber, gains)
-		if plan.Wasteful {
-			found.vacated = sources.Taken()
-			maps.DeleteFunc(found.vacated, func(h *model.Host, _ bool) bool { return !h.Leaving })
-			found.savings = map[*model.Host]float64{}
-			for h := range found.vacated {
-				found.savings[h] = h.Saving
-			}
-		}
-		return plan.Wasteful && allowed && !limited
-	}
-	atOnce := func(model.Outcome) bool {
-		plan.Unfinished = needsSteps()
-		return !plan.Unfinished
-	}
-	c.Effort = effortFor(sources, c.Effort)
-	found.moved = c.Improve(model.Revision{Pack: whole, Better: atOnce})
-	if found.moved {
-		return found
-	}
-	if plan.Unfinished {
-		moves = step
-		allowed = step > 0
-	}
-	found.moved = plan.Wasteful && allowed
-	found.exhaustive = false
-	if found.moved {
-		c.Effort = effortFor(sources, maxSearch)
-		c.search(c.allowanceFor(found.savings, moves), gains)
-	}
-	return found
-}
-
 // repackNewNodes replaces the nodes that the moves have added by cheaper ones.
-func (c consolidation) repackNewNodes() {
-	more := alternatives.MinValuesCost(c.Placement, c.AddedHosts()...)
-	keepsSaving := alternatives.KeepsSaving(c.Placement, slices.Clone(c.AddedHosts())...)
-	c.Improve(model.Revision{
+func (c *consolidation) repackNewNodes() {
+	minValuesCost := func() float64 { return alternatives.MinValuesCost(c.Placement, c.NewNodes()...) }
+	costBefore := minValuesCost()
+	keepsSavings := alternatives.KeepsSavings(c.Placement, slices.Clone(c.NewNodes())...)
+	c.TryProposal(model.Proposal{
 		Pack:   func() bool { return packers.Repack(c.Placement, model.SpareRoom) },
-		Better: func(model.Outcome) bool { return alternatives.MinValuesCost(c.Placement, c.AddedHosts()...) <= more },
-		Guards: []model.Guard{c.KeepsAllWidths(), c.KeepsServices, c.KeepsSpotLimits(), keepsSaving, passesRehearsal(c.Placement, 0)},
+		Better: func(model.Outcome) bool { return minValuesCost() <= costBefore },
+		Guards: []model.Guard{c.KeepsAllSpreads(), c.KeepsServices, c.KeepsSpotLimits(), keepsSavings, c.passesValidation(0)},
 	})
 }
 
 // mayGetAny reports whether the scheduler may send one of the moving pods to a machine that stays, whatever the plan says.
-func (c consolidation) mayGetAny(h *model.Host, moving []*model.Demand) bool {
-	if h.Fits || mustWait(h) {
+func (c *consolidation) mayGetAny(node *model.Node, moving []*model.Need) bool {
+	if c.retiring.fitting.Has(node) || c.mustWait(node) {
 		return false
 	}
-	whole := h.WithoutSpareRoom()
-	return slices.ContainsFunc(moving, func(d *model.Demand) bool { return c.Room(whole, d, model.ForAnyNode) > 0 })
+	withAllRoom := node.WithoutSpareRoom()
+	return slices.ContainsFunc(moving, func(need *model.Need) bool { return c.PodsThatFit(withAllRoom, need, model.ForAnyNode) > 0 })
 }
 
-// shareSaving divides the saving among the hosts that now leave, by what each move saves, or in a merge by their cost. It
-// returns the demands that they run.
-func (c consolidation) shareSaving(saving float64) (moving []*model.Demand) {
-	weight := func(h *model.Host) float64 { return cmp.Or(h.Saving, h.Cost) }
-	left := slices.DeleteFunc(slices.Clone(c.Hosts), func(h *model.Host) bool { return !h.Leaving || h.Busy || h.Added() })
-	all := 0.0
-	for _, h := range left {
-		all += weight(h)
+// divideSavings divides the total savings among the vacated machines, in proportion to the savings of each move. The machines of a merge count with their cost.
+func divideSavings(moves []move, total float64) map[*model.Node]float64 {
+	weight := func(m move) float64 { return cmp.Or(m.savings, m.from.Cost) }
+	totalWeight := 0.0
+	for _, m := range moves {
+		totalWeight += weight(m)
 	}
-	listed := make([]bool, len(c.Demands))
-	for _, h := range left {
-		model.Assign(c.Placement, &h.Saving, max(saving, 0)*weight(h)/all)
-		for id := range h.Machine.Running {
-			if d := c.ByID[id]; d != nil && !listed[d.Index] {
-				listed[d.Index] = true
-				moving = append(moving, d)
+	savings := make(map[*model.Node]float64, len(moves))
+	for _, m := range moves {
+		savings[m.from] = max(total, 0) * weight(m) / totalWeight
+	}
+	return savings
+}
+
+// needsOf returns the needs of the pods that the moves evict.
+func (c *consolidation) needsOf(moves []move) (needs []*model.Need) {
+	isListed := make([]bool, len(c.Needs))
+	for _, m := range moves {
+		for id := range m.from.Machine.Running {
+			if need := c.ByID[id]; need != nil && !isListed[need.Index] {
+				isListed[need.Index] = true
+				needs = append(needs, need)
 			}
 		}
 	}
-	return moving
+	return needs
 }
 
-// setTolls sets what each machine has to save to pay for its evictions.
-func (c consolidation) setTolls() {
-	for _, h := range c.Hosts[:len(c.Machines)] {
-		model.Assign(c.Placement, &h.Toll, c.priceOfEvicting(h)/max(c.machineOf(h).SavingLasts, time.Second).Hours())
-	}
-}
-
-// repackingSaves reports whether pods that complement each other could share machines, which their worth does not show. It assumes that
-// they run where the plan has them, and so needs no survey.
-func (c consolidation) repackingSaves() (saves bool) {
-	if c.in.Review == nil || !c.in.Review.Merge {
+// mergeWouldSave reports whether pods that complement each other could share machines, which their minimum costs do not show. It assumes that the
+// pods run where the plan has them, and so does not need Cluster.PodsByNode.
+func (c *consolidation) mergeWouldSave() (saves bool) {
+	if c.in.Search == nil || !c.in.Search.Merge {
 		return false
 	}
 	before := c.price()
-	c.setTolls()
-	c.supposeVacated(nil, model.Lap{}.Step(model.LeastUsed(c.Hosts, movable), c.in.Review.MaxLoads).Hosts, func() {
-		merge(c.mergers(math.MaxInt32), false)
+	c.disruptionCosts = newDisruptionCosts(c.placer)
+	batch := model.Cursor{}.NextBatch(c.leastUsed(c.movable), c.in.Search.BatchSize)
+	c.dryRunVacating(nil, batch.Nodes, c.disruptionCosts, func() {
+		c.applyFirstMerge(c.findMerges(math.MaxInt32), false)
 		saves = mathutil.CompareCosts(c.price(), before) < 0
 	})
 	return saves
 }
 
-// keepReturned marks machines that are needed again in the middle of a consolidation, because the scheduler has not packed the pods
-// as planned. They get evicted pods, which must not move again.
-func (c consolidation) keepReturned() {
-	draining := func(h *model.Host) bool { return h.State() == model.StateReclaiming && h.Pods == 0 }
-	if !slices.ContainsFunc(c.Hosts, draining) || !slices.ContainsFunc(c.Hosts, func(h *model.Host) bool { return h.Keeps > 0 }) {
+// keepReturned makes targets of the machines that are needed again in the middle of a consolidation, because the scheduler has not packed the pods as
+// planned. They get evicted pods, which must not move again.
+func (c *consolidation) keepReturned() {
+	isDraining := func(node *model.Node) bool { return node.State() == model.StateReclaiming && node.Pods == 0 }
+	isTarget := func(node *model.Node) bool { return node.TargetUsage > 0 }
+	if !slices.ContainsFunc(c.Nodes, isDraining) || !slices.ContainsFunc(c.Nodes, isTarget) {
 		return
 	}
-	for _, h := range c.Hosts {
-		if h.Reclaiming() && h.Pods > 0 {
-			model.Assign(c.Placement, &h.Keeps, 1)
+	for _, node := range c.Nodes {
+		if node.Reclaiming() && node.Pods > 0 {
+			model.Assign(c.Placement, &node.TargetUsage, model.NewTargetUsage)
 		}
 	}
 }
 
-// price is the cost of the machines with pods.
-func (c consolidation) price() (sum float64) {
-	for _, h := range c.Hosts {
-		if h.Pods > 0 && !h.OnTrial() {
-			sum += h.Cost
+// price returns the cost of the nodes with pods.
+func (c *consolidation) price() (sum float64) {
+	for _, node := range c.Nodes {
+		if node.Pods > 0 && !node.IsOnlyTrial() {
+			sum += node.Cost
 		}
 	}
 	return sum
 }
 
-// bill is price without the cost of nodes besides their offering's price.
-func (c consolidation) bill() (sum float64) {
-	for _, h := range c.Hosts {
-		if h.Pods > 0 && !h.OnTrial() {
-			sum += h.Cost - c.NodePrice
+// bill is like price, but counts only the offerings' prices, without Problem.NodePrice.
+func (c *consolidation) bill() (sum float64) {
+	for _, node := range c.Nodes {
+		if node.Pods > 0 && !node.IsOnlyTrial() {
+			sum += node.Cost - c.NodePrice
 		}
 	}
 	return sum
 }
 
-// startFromSurvey replaces the planned places of pods by those where they run. Pods that run where the plan has no room
-// for them get places on other machines, as the next plan would otherwise launch machines for them. So do pending pods whose
-// room other pods have taken. It returns false if the places of some pods are unknown, or if a pod has lost its place.
-func (c consolidation) startFromSurvey() bool {
-	short := make([]int32, len(c.Demands))
-	for _, d := range c.Demands {
-		short[d.Index] = max(0, c.Missing(d))
+// startFromRunningPods replaces the planned places of pods by those where they run. It returns false if the places of some pods are unknown, or if a
+// pod has lost its place.
+func (c *consolidation) startFromRunningPods() bool {
+	unplacedBefore := make([]int32, len(c.Needs))
+	for _, need := range c.Needs {
+		unplacedBefore[need.Index] = max(0, c.Unplaced(need))
 	}
-	planned, beyond := placeSurveyed(c.Placement)
-	unlocated := make([]int32, len(c.Demands))
-	for _, e := range beyond {
-		unlocated[e.Demand.Index] += e.Pods
+	planned, withoutRoom := placeWhereRunning(c.Placement)
+	podsWithoutRoom := make([]int32, len(c.Needs))
+	for _, entry := range withoutRoom {
+		podsWithoutRoom[entry.Need.Index] += entry.Pods
 	}
-	for _, e := range planned { // pods that are pending or being moved keep their places
-		if d := e.Demand; d.Pending > 0 || d.Headroom == 0 {
-			c.Place(e.Host, d, max(0, min(e.Pods-e.Host.PodsOf(d), c.Missing(d)-unlocated[d.Index], c.Room(e.Host, d, model.ForRunningPods))))
+	// Pods that are pending or being moved keep their places.
+	for _, entry := range planned {
+		if need := entry.Need; need.Pending > 0 || need.Headroom == 0 {
+			lost := entry.Pods - entry.Node.PodsOf(need)
+			notRunning := c.Unplaced(need) - podsWithoutRoom[need.Index]
+			c.Place(entry.Node, need, max(0, min(lost, notRunning, c.PodsThatFit(entry.Node, need, model.ForRunningPods))))
 		}
 	}
-	for _, d := range c.Demands {
-		shrink(c.Placement, d)
+	for _, need := range c.Needs {
+		removeExcessPlaces(c.Placement, need)
 	}
-	for _, e := range beyond {
-		c.fill(e.Demand, min(e.Pods, c.Missing(e.Demand)), e.Demand.DomainsOf(e.Host))
+	// Pods that run where the plan has no room for them get places on other machines. Otherwise the next plan would launch machines for them.
+	for _, entry := range withoutRoom {
+		c.fillFreeRoom(entry.Need, min(entry.Pods, c.Unplaced(entry.Need)), entry.Need.DomainsOf(entry.Node))
 	}
-	for _, e := range planned {
-		if d := e.Demand; d.Headroom == 0 && !d.Unit.SameHost && c.Missing(d) <= d.Pending {
-			c.fill(d, c.Missing(d)-short[d.Index], d.DomainsOf(e.Host))
+	// So do pending pods whose room other pods have taken.
+	for _, entry := range planned {
+		if need := entry.Need; need.Headroom == 0 && !need.Unit.SameNode && c.Unplaced(need) <= need.Pending {
+			c.fillFreeRoom(need, c.Unplaced(need)-unplacedBefore[need.Index], need.DomainsOf(entry.Node))
 		}
 	}
-	headroom := slices.DeleteFunc(planned, func(e model.HostLoad) bool { return e.Demand.Headroom == 0 })
-	for _, d := range c.Demands {
-		lost := restoreHeadroom(c.Placement, d, headroom)
-		if c.fill(d, lost, model.Where{}) < lost || c.Missing(d) > min(short[d.Index], d.Pending+d.Headroom) {
+	headroom := slices.DeleteFunc(planned, func(entry model.PodsOnNode) bool { return entry.Need.Headroom == 0 })
+	for _, need := range c.Needs {
+		lost := restoreHeadroom(c.Placement, need, headroom)
+		if c.fillFreeRoom(need, lost, model.NodeFilter{}) < lost || c.Unplaced(need) > min(unplacedBefore[need.Index], need.Pending+need.Headroom) {
 			return false
 		}
 	}
 	return true
 }
 
-// movable reports whether a consolidation may move the host's pods.
-func movable(h *model.Host) bool {
-	return !mustWait(h) && h.Pods > 0 && h.Keeps <= 0 && !h.Has((*model.Demand).Grouped)
+// targetUsageOf converts the minimum cost of a node's pods to the unit of Assignment.TargetUsage: thousandths of the node's cost.
+func targetUsageOf(node *model.Node, minCost float64) int32 {
+	return max(1, int32(min(1000*minCost/node.Cost, 1<<30)))
 }
 
-// mustWait reports whether the host cannot be reclaimed yet: it is not settled, has a pod that must not move, was refused, or is a trial.
-func mustWait(h *model.Host) bool {
-	return !h.Settled() || h.Busy || h.Tied || h.Fixed || h.Machine.ReclaimRefused || len(h.Trial) > 0
-}
-
-// usedBy returns the worth of pods in the unit of Allotment.Keeps: thousandths of the host's cost.
-func usedBy(h *model.Host, worth float64) int32 { return max(1, int32(min(1000*worth/h.Cost, 1<<30))) }
-
-// lostEnough reports whether the host has lost so many pods that those which a consolidation has moved there may move again.
-func lostEnough(h *model.Host, used int32) bool {
-	return float64(used) < (1-lostShare)*float64(h.Keeps)
+// hasLostEnoughPods reports whether a target has lost so many pods that the others may move again.
+func hasLostEnoughPods(node *model.Node, used int32) bool {
+	return float64(used) < (1-lostFraction)*float64(node.TargetUsage)
 }

@@ -6,57 +6,61 @@ import (
 	"github.com/drover-sh/drover/internal/plan/model"
 )
 
-// The scheduler does not put all evicted pods where a saving has planned them, so a few later ones may have no room left. They would keep a
-// machine that the saving removes, however large it is. The functions in this file give them a new node if that costs far less.
+// The scheduler does not put all evicted pods where a consolidation has planned them, so the last few may find no room. They would keep a machine
+// that the consolidation removes, however large it is. The functions in this file give them a new node if that costs far less.
 
-// serveDuringSaving is serveSparing, but pods that were crowded out get a far too expensive machine only if no node can be launched.
-func (p *planner) serveDuringSaving() {
+// placeDuringConsolidation is like placeAvoidingExpensive. In addition, it keeps evicted pods without room off an expensive machine that is being
+// removed, unless no node can be launched for them.
+func (p *planner) placeDuringConsolidation() {
 	left := crowdedOut(p.placer)
 	if len(left) == 0 {
-		serveSparing(p)
+		placeAvoidingExpensive(p)
 		return
 	}
-	going := slices.DeleteFunc(tooExpensive(p.placer, left), func(h *model.Host) bool { return !h.Reclaiming() })
-	for _, h := range going {
-		model.Assign(p.Placement, &h.StaysEmpty, true)
+	going := slices.DeleteFunc(tooExpensive(p.placer, left), func(node *model.Node) bool { return !node.Reclaiming() })
+	for _, node := range going {
+		model.Assign(p.Placement, &node.NoNewPods, true)
 	}
-	serveSparing(p)
-	for _, h := range going {
-		model.Assign(p.Placement, &h.StaysEmpty, false)
+	placeAvoidingExpensive(p)
+	for _, node := range going {
+		model.Assign(p.Placement, &node.NoNewPods, false)
 	}
 	if len(going) == 0 {
 		return
 	}
-	for _, l := range left {
-		p.launchedForMoves = model.Including(p.launchedForMoves, l.Demand)
+	for _, count := range left {
+		p.launchedForMoves = model.AppendUnique(p.launchedForMoves, count.Need)
 	}
-	if p.AllMissing() > 0 {
-		serveSparing(p)
+	if p.TotalUnplaced() > 0 {
+		placeAvoidingExpensive(p)
 	}
 }
 
-// crowdedOut returns the pods that have no room on the machines that stay. It returns none if a pod with rules lacks a place,
-// too, or if the scheduler ignores plans, as it could then misuse each further node. With Occupied, a launch could take another cluster's machine.
-func crowdedOut(p *placer) (left []model.Load) {
-	if p.IgnoresPlans || len(p.in.Occupied) > 0 || !slices.ContainsFunc(p.Hosts, (*model.Host).Vacating) || !p.Surveyed() {
+// crowdedOut returns the pods that have no room on the machines that stay, while a consolidation runs. It returns none in these cases:
+//
+//   - A pod with scheduling constraints lacks a place, too.
+//   - The scheduler ignores plans, so it could fill each further node with other pods.
+//   - Cluster.Occupied is set, so a launch could preempt another cluster's machine.
+func crowdedOut(p *placer) (left []model.PodCount) {
+	if p.IgnoresPlans || len(p.in.Occupied) > 0 || !slices.ContainsFunc(p.Nodes, (*model.Node).Vacating) || !p.KnowsRunningPods() {
 		return nil
 	}
-	var missing []*model.Demand
-	for _, u := range p.Units {
-		for _, d := range u.Demands {
-			if d.Headroom == 0 && p.Missing(d) > 0 {
-				missing = append(missing, d)
+	var missing []*model.Need
+	for _, unit := range p.Units {
+		for _, need := range unit.Needs {
+			if need.Headroom == 0 && p.Unplaced(need) > 0 {
+				missing = append(missing, need)
 			}
 		}
 	}
-	if slices.ContainsFunc(missing, func(d *model.Demand) bool { return !p.Interchangeable(d) }) {
+	if slices.ContainsFunc(missing, func(need *model.Need) bool { return !p.FreelyPackable(need) }) {
 		return nil
 	}
-	p.Suppose(func() {
-		for _, d := range missing {
-			p.fill(d, p.Missing(d), model.Where{})
-			if p.Missing(d) > 0 {
-				left = append(left, model.Load{Demand: d, Pods: p.Missing(d)})
+	p.DryRun(func() {
+		for _, need := range missing {
+			p.fillFreeRoom(need, p.Unplaced(need), model.NodeFilter{})
+			if p.Unplaced(need) > 0 {
+				left = append(left, model.PodCount{Need: need, Pods: p.Unplaced(need)})
 			}
 		}
 	})

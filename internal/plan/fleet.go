@@ -17,24 +17,24 @@ const maxRounds = 8
 
 // Fleet plans for clusters that share the stock of the offerings. Each cluster is planned separately. If together they want
 // more machines than available, the stock is divided, and clusters that get less are planned again with their share. The shares of
-// Cluster.Rivals stay unused.
+// Cluster.Competitors stay unused.
 func Fleet(offerings []capacity.Offering, clusters []*Cluster) []Plan {
 	f := &fleet{offerings: offerings, clusters: clusters, wanted: map[model.PoolName]map[int32][]int32{}, plans: make([]Plan, len(clusters))}
 	for i, c := range clusters {
 		f.plans[i] = Make(offerings, c)
 		f.shares = append(f.shares, map[model.PoolName]int64{})
 	}
-	f.rivals = rivalsOf(clusters, f.plans)
-	if len(clusters) == 1 && len(f.rivals) == 0 {
+	f.competitors = competitorsOf(clusters, f.plans)
+	if len(clusters) == 1 && len(f.competitors) == 0 {
 		return f.plans
 	}
-	f.forRivals = map[model.PoolName]int64{}
-	for at, rivals := range f.rivals {
-		for _, r := range rivals {
-			f.forRivals[at] += int64(r.Machines)
+	f.forCompetitors = map[model.PoolName]int64{}
+	for at, competitors := range f.competitors {
+		for _, r := range competitors {
+			f.forCompetitors[at] += int64(r.Machines)
 		}
 	}
-	for _, repeat := range []func() bool{f.share, f.finish} {
+	for _, repeat := range []func() bool{f.shareScarcePools, f.useRemainingStock} {
 		for round := 0; round < maxRounds && repeat(); {
 			round++
 		}
@@ -46,24 +46,24 @@ type fleet struct {
 	offerings []capacity.Offering
 	clusters  []*Cluster
 	plans     []Plan
-	// wanted is the most machines that were wanted in each scarce pool, by priority and cluster.
+	// wanted is the highest number of machines that any plan has wanted in each scarce pool, by priority and cluster.
 	wanted map[model.PoolName]map[int32][]int32
-	// shares are how many machines may be launched by each cluster, by scarce pool.
-	shares []map[model.PoolName]int64
-	// forRivals is how many machines are left for the rivals of each pool. Until the pool is divided, it is all that they want.
-	rivals    map[model.PoolName][]Rival
-	forRivals map[model.PoolName]int64
+	// shares is how many machines each cluster may launch in each scarce pool.
+	shares      []map[model.PoolName]int64
+	competitors map[model.PoolName][]Competitor
+	// forCompetitors is how many machines of each pool are left for its competitors. Until the pool is divided, that is all that they ask for.
+	forCompetitors map[model.PoolName]int64
 }
 
-// left returns what remains of the stock after all plans. It is negative where they want too much.
-func (f *fleet) left() map[model.PoolName]int64 {
+// remainingStock returns what remains of the stock after all plans. It is negative where they want too much.
+func (f *fleet) remainingStock() map[model.PoolName]int64 {
 	left := map[model.PoolName]int64{}
 	for i := range f.offerings {
 		for _, d := range f.offerings[i].Domains {
 			left[model.PoolName{OfferingName: f.offerings[i].Name, Domain: d.Name}] = int64(max(d.Available, 0))
 		}
 	}
-	for at, n := range f.forRivals {
+	for at, n := range f.forCompetitors {
 		left[at] -= n
 	}
 	for i := range f.plans {
@@ -74,10 +74,11 @@ func (f *fleet) left() map[model.PoolName]int64 {
 	return left
 }
 
-// share divides the stock of pools where the plans want too much. It reports whether there are any.
-func (f *fleet) share() bool {
+// shareScarcePools divides the stock of the pools in which the plans want too many machines. It plans again for each cluster that gets less than it
+// wanted, and reports whether there was such a cluster.
+func (f *fleet) shareScarcePools() bool {
 	again := make([]bool, len(f.clusters))
-	for at, stock := range f.left() {
+	for at, stock := range f.remainingStock() {
 		if stock >= 0 {
 			continue
 		}
@@ -89,8 +90,8 @@ func (f *fleet) share() bool {
 		if slices.Max(launches) == 0 {
 			continue
 		}
-		got, forRivals := f.divide(at, mathutil.Saturate(stock+f.forRivals[at]))
-		f.forRivals[at] = forRivals
+		got, forCompetitors := f.divide(at, mathutil.Saturate(stock+f.forCompetitors[at]))
+		f.forCompetitors[at] = forCompetitors
 		for i, n := range got {
 			f.shares[i][at] = int64(n)
 			again[i] = again[i] || launches[i] > n
@@ -108,13 +109,13 @@ func (f *fleet) share() bool {
 func (f *fleet) recordWanted(at model.PoolName, i int) (total int32) {
 	priorities := map[string]int32{}
 	for j := range f.clusters[i].Needs {
-		priorities[f.clusters[i].Needs[j].ID] = f.clusters[i].competesWith(f.clusters[i].Needs[j].Profile.Priority)
+		priorities[f.clusters[i].Needs[j].ID] = f.clusters[i].fleetPriority(f.clusters[i].Needs[j].Profile.Priority)
 	}
 	wants := map[int32]int32{}
 	for _, l := range f.clusters[i].unreserved(f.plans[i].Launches) {
 		if f.clusters[i].stockOf(l.at()) == at {
 			priority := int32(math.MinInt32)
-			for id := range l.Allotment.Pods {
+			for id := range l.Assignment.Pods {
 				priority = max(priority, priorities[id])
 			}
 			wants[priority]++
@@ -133,8 +134,8 @@ func (f *fleet) recordWanted(at model.PoolName, i int) (total int32) {
 	return total
 }
 
-// divide divides the stock of a pool, highest priority first. It returns the number of machines by cluster, and that of all rivals.
-func (f *fleet) divide(at model.PoolName, stock int32) (got []int32, forRivals int64) {
+// divide divides the stock of a pool, highest priority first. It returns how many machines each cluster gets, and how many all competitors get together.
+func (f *fleet) divide(at model.PoolName, stock int32) (got []int32, forCompetitors int64) {
 	got = make([]int32, len(f.clusters))
 	has := make([]int32, len(f.clusters))
 	for i, c := range f.clusters {
@@ -144,48 +145,48 @@ func (f *fleet) divide(at model.PoolName, stock int32) (got []int32, forRivals i
 			}
 		}
 	}
-	rivals := map[int32][]Rival{}
-	rivalsGot := map[string]int32{}
-	for _, r := range f.rivals[at] {
-		rivals[r.Priority] = append(rivals[r.Priority], r)
+	competitors := map[int32][]Competitor{}
+	competitorsGot := map[string]int32{}
+	for _, r := range f.competitors[at] {
+		competitors[r.Priority] = append(competitors[r.Priority], r)
 	}
-	priorities := slices.Concat(mathutil.SortedKeys(f.wanted[at]), mathutil.SortedKeys(rivals))
+	priorities := slices.Concat(mathutil.SortedKeys(f.wanted[at]), mathutil.SortedKeys(competitors))
 	slices.Sort(priorities)
 	for _, priority := range slices.Backward(slices.Compact(priorities)) {
-		var claims []Claim
+		var claims []ShareRequest
 		wanted := f.wanted[at][priority]
 		for i, n := range wanted {
-			claims = append(claims, Claim{Cluster: f.clusters[i].party(), Has: has[i] + got[i], Want: n})
+			claims = append(claims, ShareRequest{Cluster: f.clusters[i].participant(), Has: has[i] + got[i], Wanted: n})
 		}
-		for _, r := range rivals[priority] {
-			claims = append(claims, r.claim(rivalsGot[r.ID]))
+		for _, r := range competitors[priority] {
+			claims = append(claims, r.shareRequest(competitorsGot[r.ID]))
 		}
 		for i, n := range Divide(stock, claims) {
 			stock -= n
 			if i < len(wanted) {
 				got[i] += n
 			} else {
-				rivalsGot[claims[i].Cluster.ID] += n
-				forRivals += int64(n)
+				competitorsGot[claims[i].Cluster.ID] += n
+				forCompetitors += int64(n)
 			}
 		}
 	}
-	return got, forRivals
+	return got, forCompetitors
 }
 
-// competesWith returns what a priority of the cluster counts in the fleet.
-func (c *Cluster) competesWith(priority int32) int32 {
+// fleetPriority returns the priority with which the cluster's pods of a priority compete with other clusters.
+func (c *Cluster) fleetPriority(priority int32) int32 {
 	return min(priority, ptr.Deref(c.MaxPriority, priority))
 }
 
-func (c *Cluster) party() *Party {
-	return &Party{ID: c.ID, Weight: c.Weight, Guaranteed: c.Guaranteed, ShortSince: c.ShortSince}
+func (c *Cluster) participant() *Participant {
+	return &Participant{ID: c.ID, Weight: c.Weight, Guaranteed: c.Guaranteed, ShortSince: c.ShortSince}
 }
 
-// finish repeats plans that together exceed the stock, and those of clusters that are short of machines while some are left.
-// It reports whether the remaining stock has changed.
-func (f *fleet) finish() (changed bool) {
-	left := f.left()
+// useRemainingStock plans again for the clusters whose plans together exceed the stock, and for those that lack machines although some are left. It
+// reports whether the remaining stock has changed.
+func (f *fleet) useRemainingStock() (changed bool) {
+	left := f.remainingStock()
 	for i, c := range f.clusters {
 		short := slices.ContainsFunc(f.plans[i].Verdicts, func(v Verdict) bool { return v.Short > 0 })
 		again := false
@@ -199,9 +200,9 @@ func (f *fleet) finish() (changed bool) {
 			continue
 		}
 		f.plans[i] = Plan{} // its launches return to the stock
-		f.plans[i] = Make(withStock(f.offerings, f.left()), c)
+		f.plans[i] = Make(withStock(f.offerings, f.remainingStock()), c)
 		before := left
-		left = f.left()
+		left = f.remainingStock()
 		changed = changed || !maps.Equal(before, left)
 	}
 	return changed

@@ -50,13 +50,13 @@ type input struct {
 
 // decision has the plans of all clusters together.
 type decision struct {
-	Launches                []launch
-	Reclaims, Withheld      []plan.ReclaimSet
-	Cancel                  []string
-	Allotments              map[string]plan.Allotment
-	Verdicts                []verdict
-	NeedsStanding, Wasteful []string
-	Setbacks                map[string][]plan.Setback
+	Launches                  []launch
+	Reclaims, Withheld        []plan.ReclaimSet
+	Cancel                    []string
+	Assignments               map[string]plan.Assignment
+	Verdicts                  []verdict
+	NeedsPodsByNode, Wasteful []string
+	Backoffs                  map[string][]plan.SchedulingBackoff
 }
 
 type launch struct {
@@ -70,7 +70,7 @@ type verdict struct {
 }
 
 func makePlan(in input) decision {
-	d := decision{Allotments: map[string]plan.Allotment{}, Setbacks: map[string][]plan.Setback{}}
+	d := decision{Assignments: map[string]plan.Assignment{}, Backoffs: map[string][]plan.SchedulingBackoff{}}
 	var clusters []*plan.Cluster
 	for _, c := range in.Clusters {
 		c.SharesStock = len(in.Clusters) > 1
@@ -88,12 +88,12 @@ func makePlan(in input) decision {
 		d.Reclaims = append(d.Reclaims, p.Reclaims...)
 		d.Withheld = append(d.Withheld, p.Withheld...)
 		d.Cancel = append(d.Cancel, p.Cancel...)
-		maps.Copy(d.Allotments, p.Allotments)
-		d.Setbacks[id] = p.Setbacks
-		if p.NeedsStanding {
-			d.NeedsStanding = append(d.NeedsStanding, id)
+		maps.Copy(d.Assignments, p.Assignments)
+		d.Backoffs[id] = p.SchedulingBackoffs
+		if p.NeedsPodsByNode {
+			d.NeedsPodsByNode = append(d.NeedsPodsByNode, id)
 		}
-		if p.Wasteful {
+		if p.FoundSavings {
 			d.Wasteful = append(d.Wasteful, id)
 		}
 	}
@@ -129,19 +129,19 @@ func (f *fleet) domain(offering, name string) *capacity.Domain {
 	panic("no domain " + name + " of " + offering)
 }
 
-// apply stores a plan like the autoscaler: allotments first, then launches as machines in flight. Cancelled machines are
+// apply stores a plan like the autoscaler: assignments first, then launches as machines in flight. Cancelled machines are
 // removed. Reclaims are left to the caller.
 func (f *fleet) apply(p decision) []string {
 	for i := range f.clusters {
 		c := &f.clusters[i]
-		for _, b := range p.Setbacks[c.ID] {
-			c.Setbacks = append(slices.DeleteFunc(c.Setbacks, func(old plan.Setback) bool {
-				return old.Need == b.Need && old.Offering == b.Offering && old.Domain == b.Domain
-			}), b)
+		for _, backoff := range p.Backoffs[c.ID] {
+			c.SchedulingBackoffs = append(slices.DeleteFunc(c.SchedulingBackoffs, func(old plan.SchedulingBackoff) bool {
+				return old.Need == backoff.Need && old.Offering == backoff.Offering && old.Domain == backoff.Domain
+			}), backoff)
 		}
 		for j := range f.clusters[i].Machines {
 			m := &f.clusters[i].Machines[j]
-			m.Allotment = p.Allotments[m.ID]
+			m.Assignment = p.Assignments[m.ID]
 		}
 	}
 	var ids []string
@@ -160,7 +160,7 @@ func (f *fleet) apply(p decision) []string {
 		c := f.cluster(l.Cluster)
 		c.Machines = append(c.Machines, plan.Machine{
 			ID: id, Offering: l.Offering, Domain: l.Domain, State: plan.MachineInFlight,
-			Labels: labels, Allocatable: o.Allocatable, Taints: o.Taints, Cost: o.Cost, Allotment: l.Allotment,
+			Labels: labels, Allocatable: o.Allocatable, Taints: o.Taints, Cost: o.Cost, Assignment: l.Assignment,
 		})
 		ids = append(ids, id)
 	}
@@ -187,15 +187,15 @@ func (f *fleet) stand() {
 	for i := range f.clusters {
 		c := &f.clusters[i]
 		c.Consolidate = true
-		c.Correct = true
-		c.Standing = map[string]map[string]int32{}
+		c.FollowRunningPods = true
+		c.PodsByNode = map[string]map[string]int32{}
 		refused := map[string]int32{} // pending pods that the plan has on machines that are up
 		for _, m := range c.Machines {
-			c.Standing[m.ID] = map[string]int32{}
+			c.PodsByNode[m.ID] = map[string]int32{}
 			if m.State == plan.MachineActive {
-				c.Standing[m.ID] = maps.Clone(m.Allotment.Pods)
+				c.PodsByNode[m.ID] = maps.Clone(m.Assignment.Pods)
 			}
-			for id, n := range c.Standing[m.ID] {
+			for id, n := range c.PodsByNode[m.ID] {
 				refused[id] += n
 			}
 		}
@@ -203,9 +203,9 @@ func (f *fleet) stand() {
 			refused[n.ID] = max(0, min(refused[n.ID]-n.Count+n.Pending, n.Pending))
 		}
 		for _, m := range c.Machines {
-			for id, pods := range c.Standing[m.ID] {
+			for id, pods := range c.PodsByNode[m.ID] {
 				n := min(pods, refused[id])
-				c.Standing[m.ID][id] -= n
+				c.PodsByNode[m.ID][id] -= n
 				refused[id] -= n
 			}
 		}
@@ -249,7 +249,7 @@ func describe(f *fleet, p decision) string {
 		n = 0
 	}
 	for _, l := range p.Launches {
-		text := fmt.Sprintf("%s in %s for %s", l.Offering, l.Domain, allotment(l.Allotment))
+		text := fmt.Sprintf("%s in %s for %s", l.Offering, l.Domain, assignment(l.Assignment))
 		if len(l.Labels)+len(l.Alternatives) > 0 {
 			text += fmt.Sprintf(", labels %v, or %v", l.Labels, l.Alternatives)
 		}
@@ -276,8 +276,8 @@ func describe(f *fleet, p decision) string {
 	reclaims("withheld", p.Withheld)
 	for i := range f.clusters {
 		for _, m := range f.clusters[i].Machines {
-			if a := p.Allotments[m.ID]; m.State == plan.MachineReclaiming && len(a.Pods) > 0 {
-				fmt.Fprintf(&b, "keep %s after all, for %s\n", m.ID, allotment(a))
+			if a := p.Assignments[m.ID]; m.State == plan.MachineReclaiming && len(a.Pods) > 0 {
+				fmt.Fprintf(&b, "keep %s after all, for %s\n", m.ID, assignment(a))
 			}
 		}
 	}
@@ -304,13 +304,13 @@ func describe(f *fleet, p decision) string {
 	return b.String()
 }
 
-func allotment(a plan.Allotment) string {
+func assignment(a plan.Assignment) string {
 	var texts []string
 	if a.Leaving {
 		texts = append(texts, "leaving")
 	}
-	if a.Keeps > 0 {
-		texts = append(texts, fmt.Sprintf("keeps(%d)", a.Keeps))
+	if a.TargetUsage > 0 {
+		texts = append(texts, fmt.Sprintf("keeps(%d)", a.TargetUsage))
 	}
 	for _, id := range slices.Sorted(maps.Keys(a.Pods)) {
 		texts = append(texts, fmt.Sprintf("%s(%d)", id, a.Pods[id]))

@@ -1,67 +1,62 @@
 package plan
 
 import (
-	"slices"
-
+	"github.com/drover-sh/drover/internal/plan/alternatives"
+	"github.com/drover-sh/drover/internal/plan/mathutil"
 	"github.com/drover-sh/drover/internal/plan/model"
+	"github.com/drover-sh/drover/internal/plan/packers"
 )
 
-// A plan has the pods where they will be after all drains. But the scheduler judges a pending pod's hard spread by where the others run now,
-// and a drain evicts no pod while its workload lacks one. So the two could wait for each other. The methods in this file prevent that.
+// ampleNodes is how many nodes of a pool the stock and the limits have to allow, before one is launched for its free room. Pods that need a scarce
+// node come before pods that may never exist.
+const ampleNodes = 10
 
-// serveBeforeDrains gives pending pods places that their spreads allow before any further eviction.
-func (p *planner) serveBeforeDrains() {
-	draining := len(p.Replaced) > 0 || slices.ContainsFunc(p.Hosts, (*model.Host).Vacating)
-	if !draining || !p.Surveyed() {
+// leaveRoomForGrowth gives each new node the offering with the lowest cost minus the value of its free room. The cheapest node for a few pods is
+// small, and leaves cores without memory, or the reverse.
+func leaveRoomForGrowth(p *model.Placement) {
+	if len(p.Growth) == 0 {
 		return
 	}
-	for _, d := range p.Demands {
-		if !d.SpreadHard() || d.Pending == 0 || d.Unit.Gang() {
+	for i := len(p.Machines); i < len(p.Nodes); i++ {
+		if packers.MustNotBeReplaced(p, p.Nodes[i]) {
 			continue
 		}
-		exchanged := p.Try(func() bool { return p.exchangePlaces(d) })
-		if exchanged {
-			p.DropEmpty()
+		share, some := p.GrowthShareOf(p.Nodes[i])
+		if !some || !p.Spend(len(p.Shortlist)) {
+			continue
 		}
+		pool := roomierPool(p, p.Nodes[i], share)
+		if pool == nil || !p.TryProposal(p.ProposePool(i, func() *model.Pool { return pool })) {
+			continue
+		}
+		node := p.Nodes[i]
+		model.Assign(p, &node.GrowthRoom, p.RoomForGrowth(share, node))
 	}
 }
 
-// exchangePlaces exchanges open places of d for others, if too few of them can be taken now. It reports whether it has.
-func (p *planner) exchangePlaces(d *model.Demand) bool {
-	placed := p.TallyOf(d).Placed
-	var open []model.HostLoad
-	for _, h := range p.HostsOf(d) {
-		if n := p.Open(h, d); n > 0 && !h.Reclaiming() {
-			open = append(open, model.HostLoad{Host: h, Load: model.Load{Demand: d, Pods: n}})
-			p.Place(h, d, -n)
+// roomierPool returns the best pool for a new node; nil if that is its own.
+func roomierPool(p *model.Placement, node *model.Node, share model.GrowthShare) (best *model.Pool) {
+	own := p.FreeRoomValue(share, node)
+	least := node.Cost - own
+	for pool := range p.LaunchablePools(node.PodCounts...) {
+		if pool.Zone != node.Zone || pool.Tier != node.Tier || pool.Occupied != nil || p.LaunchableNodes(pool) < ampleNodes {
+			continue
+		}
+		value := p.FreeRoomValue(share, node.DraftIn(pool))
+		if value > own && mathutil.CompareCosts(pool.Cost-value, least) < 0 && alternatives.MayReplace(p, pool, node) {
+			best = pool
+			least = pool.Cost - value
 		}
 	}
-	model.Assign(p.Placement, &p.BeforeDrains, true)
-	waiting := min(d.Pending, placed-p.TallyOf(d).Placed)
-	waiting -= p.takeAllowed(d, open, waiting)
-	if p.put(d, waiting, model.Where{}) == 0 {
-		return false
-	}
-	model.Assign(p.Placement, &p.BeforeDrains, false)
-	for _, e := range open {
-		p.Place(e.Host, d, min(e.Pods, placed-p.TallyOf(d).Placed, p.Room(e.Host, d, model.ForRunningPods)))
-	}
-	return true
+	return best
 }
 
-// takeAllowed places up to want pods on those of the places that the spreads allow, and returns how many. It subtracts them from the places.
-func (p *planner) takeAllowed(d *model.Demand, places []model.HostLoad, want int32) (taken int32) {
-	skews := p.NewSkews(d)
-	allowed := func(e model.HostLoad) bool { return e.Pods > 0 && p.Room(e.Host, d, model.CheckSpread, skews...) > 0 }
-	for ; taken < want; taken++ {
-		p.Visits -= len(places)
-		i := slices.IndexFunc(places, allowed)
-		if i < 0 {
-			break
-		}
-		places[i].Pods--
-		p.Place(places[i].Host, d, 1)
-		model.Follow(skews, model.HostLoad{Host: places[i].Host, Load: model.Load{Demand: d, Pods: 1}})
+// costOfReplacements returns the cost of the new nodes of a consolidation. room is the value of the free room on the machines that they replace. If
+// the new nodes have less, the difference counts as a cost. If they have more, that is no reason to evict pods.
+func costOfReplacements(p *model.Placement, room float64, launched []*model.Node) float64 {
+	if len(launched) == 0 {
+		return 0
 	}
-	return taken
+	lost := max(0, room-p.FreeRoomValue(model.AllGrowth, launched...))
+	return model.TotalCost(launched) + alternatives.MinValuesCost(p, launched...) + lost
 }

@@ -1,73 +1,70 @@
-package plan
+package plan_test
 
 import (
+	"slices"
 	"testing"
 
-	corev1 "k8s.io/api/core/v1"
-
+	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/plan"
 )
 
-// Two machines have a pod of web each, and room. The third is full of other pods, which move to the first two.
-func TestAPendingPodGetsAPlaceThatItCanTakeDuringADrain(t *testing.T) {
-	for name, test := range map[string]struct {
-		honorsTaints bool
-		state        MachineState
-		launches     int
-	}{
-		"the drained node counts, and has no such pod":   {state: MachineReclaiming, launches: 1},
-		"so does one that waits for its turn":            {state: MachineActive, honorsTaints: true, launches: 1},
-		"a cordoned node does not count, if pods say so": {state: MachineReclaiming, honorsTaints: true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			web := cpuNeedOf(1, 1)
-			other := cpuNeedOf(2, 1)
-			web.Profile.Spread = []podneeds.Spread{{TopologyKey: corev1.LabelHostname, MaxSkew: 1, WhenUnsatisfiable: corev1.DoNotSchedule, HonorTaints: test.honorsTaints}}
-			offerings, c := clusterOf([]int64{2, 8}, running{8, "a", pods(web)}, running{8, "a", pods(web)}, running{2, "a", pods(other)})
-			c.Consolidate = false
-			c.Machines[0].Allotment.Pods[other.ID] = 1
-			c.Machines[2].State = test.state
-			c.Machines[2].Allotment = Allotment{Leaving: true}
-			grow(c, web.ID)
-			if got := Make(offerings, c).Launches; len(got) != test.launches {
-				t.Errorf("launches %v, want %d", got, test.launches)
-			}
-		})
-	}
+func (f *fleet) growing(need string, pods float64) *fleet {
+	return f.with(func(c *plan.Cluster) { c.Growth = map[string]float64{need: pods} })
 }
 
-// The pod of the second machine is to move to the first, which is full then.
-func TestADrainEndsOnlyForPodsThatFitBesideThoseThatAreStillThere(t *testing.T) {
-	for name, test := range map[string]struct {
-		cores    int64
-		launches int
-	}{
-		"it fits":         {cores: 1},
-		"it does not fit": {cores: 2, launches: 1},
-	} {
-		t.Run(name, func(t *testing.T) {
-			web := cpuNeedOf(test.cores, int32(4/test.cores))
-			moving := cpuNeedOf(3, 1)
-			offerings, c := clusterOf([]int64{4, 7}, running{7, "a", pods(web)}, running{4, "a", pods(moving)})
-			c.Consolidate = false
-			c.Machines[0].Allotment.Pods[moving.ID] = 1
-			c.Machines[1].State = MachineReclaiming
-			c.Machines[1].Allotment = Allotment{}
-			grow(c, web.ID)
-			plan := Make(offerings, c)
-			if returns := len(plan.Allotments["m1"].Pods) > 0; len(plan.Launches) != test.launches || returns != (test.launches == 0) {
-				t.Errorf("launches %v, and the drained machine gets %v; want %d launches", plan.Launches, plan.Allotments["m1"].Pods, test.launches)
-			}
-		})
-	}
+// oneTooMany returns a cluster with ten full nodes and one further pod. For that pod alone, a small node is cheapest.
+func oneTooMany(n podneeds.Need) *fleet {
+	n.Count = 80
+	f := fleetOf(n, zonal("small", 2, 7), zonal("large", 8, 8)).running("large", slices.Repeat([]int32{8}, 10)...)
+	return f.with(func(c *plan.Cluster) {
+		c.Needs[0].Count = 81
+		c.Needs[0].Pending = 1
+	})
 }
 
-// grow adds a pending pod to a need.
-func grow(c *Cluster, id string) {
-	for i := range c.Needs {
-		if n := &c.Needs[i]; n.ID == id {
-			n.Count++
-			n.Pending++
+func TestALaunchLeavesRoomForPodsThatCanUseIt(t *testing.T) {
+	web := podsOf("web", 0, 1)
+	offering := func(change func(*capacity.Offering)) *fleet {
+		f := oneTooMany(web).growing("web", 20)
+		for i := range f.offerings {
+			change(&f.offerings[i])
 		}
+		return f
 	}
+	training := podsOf("training", 1, 1)
+	training.Profile.Resources["nvidia.com/gpu"] = 1
+	actionCases{
+		"no growth":                {oneTooMany(web), "1 small/a"},
+		"growth":                   {oneTooMany(web).growing("web", 20), "1 large/a"},
+		"growth of one pod":        {oneTooMany(web).growing("web", 1), "1 small/a"},
+		"growth of an ended need":  {oneTooMany(web).growing("batch", 20), "1 small/a"},
+		"growth on other nodes":    {oneTooMany(web).and(selecting(podsOf("db", 1, 1), "type", "small")).growing("db", 20), "1 small/a"},
+		"near a limit":             {oneTooMany(web).growing("web", 20).limited(plan.Limit{Unit: plan.UnitResource, Resource: "cpu", Left: 20_000}), "1 small/a"},
+		"scarce stock":             {offering(func(o *capacity.Offering) { o.Domains[0].Available = 3 }), "1 small/a"},
+		"alternatives have it too": {offering(func(o *capacity.Offering) { o.Interchangeable = "all" }), "1 large/a"},
+		"beside a pod with a GPU":  {offering(func(o *capacity.Offering) { o.Allocatable = o.Allocatable.Add(capacity.Resources{"nvidia.com/gpu": 1}) }).and(training), "1 small/a"},
+	}.run(t)
+}
+
+func TestASavingCountsTheRoomThatItGivesUp(t *testing.T) {
+	launched := func() *fleet {
+		return fleetOf(podsOf("web", 81, 1), zonal("small", 2, 6), zonal("large", 8, 8)).running("large", append(slices.Repeat([]int32{8}, 10), 1)...)
+	}
+	actionCases{
+		"while the demand grows": {launched().growing("web", 20), ""},
+		"afterwards":             {launched(), "1 large leaves, 1 small/a"},
+	}.run(t)
+}
+
+func TestAScarceBudgetGoesToTheLargestSaving(t *testing.T) {
+	cluster := func(change func(*plan.Cluster)) *fleet {
+		f := fleetOf(podsOf("web", 33, 1), zonal("small", 4, 4), zonal("medium", 32, 32), zonal("large", 64, 64)).running("small", 1).running("large", 32)
+		f.clusters[0].Search.Merge = false
+		return f.with(change)
+	}
+	actionCases{
+		"of the cluster": {cluster(func(c *plan.Cluster) { c.MaxMoves = 1 }), "1 large leaves, 1 medium/a"},
+		"of a group":     {cluster(func(c *plan.Cluster) { c.GroupMoves = map[string]int32{"": 1} }), "1 large leaves, 1 medium/a"},
+	}.run(t)
 }

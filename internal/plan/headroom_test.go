@@ -33,31 +33,31 @@ func TestHeadroom(t *testing.T) {
 		return need
 	}
 	// node is a settled node of 16 cores.
-	node := func(id string, planned, standing map[string]int32) (Machine, map[string]int32) {
+	node := func(id string, planned, podsByNode map[string]int32) (Machine, map[string]int32) {
 		return Machine{ID: id, Offering: "node", Domain: "a", State: MachineActive, Settled: true, Cost: 1,
-			Allocatable: capacity.Resources{"cpu": 16000}, Allotment: Allotment{Pods: planned}}, standing
+			Allocatable: capacity.Resources{"cpu": 16000}, Assignment: Assignment{Pods: planned}}, podsByNode
 	}
 	type placed = map[string]int32
 	for _, test := range []struct {
-		rule     string
-		needs    []podneeds.Need
-		planned  []placed
-		standing []placed
-		stock    int32
-		change   func(*Cluster)
-		launches int
-		claims   int
-		surplus  int
-		short    int32 // of the headroom
+		rule       string
+		needs      []podneeds.Need
+		planned    []placed
+		podsByNode []placed
+		stock      int32
+		change     func(*Cluster)
+		launches   int
+		claims     int
+		surplus    int
+		short      int32 // of the headroom
 	}{
 		{rule: "room is launched without a pod", needs: []podneeds.Need{room}, stock: 9, launches: 1},
 		{rule: "the node that has it is not surplus, and no pod is expected to use it", needs: []podneeds.Need{room}, stock: 9,
-			planned: []placed{{room.ID: 2}}, standing: []placed{{}}},
-		{rule: "without the need the node is surplus", stock: 9, planned: []placed{{room.ID: 2}}, standing: []placed{{}}, surplus: 1},
+			planned: []placed{{room.ID: 2}}, podsByNode: []placed{{}}},
+		{rule: "without the need the node is surplus", stock: 9, planned: []placed{{room.ID: 2}}, podsByNode: []placed{{}}, surplus: 1},
 		{rule: "pods take the room, and it is launched anew", needs: []podneeds.Need{running(2), room}, stock: 9,
-			planned: []placed{{room.ID: 2}}, standing: []placed{{pods.ID: 2}}, launches: 1},
+			planned: []placed{{room.ID: 2}}, podsByNode: []placed{{pods.ID: 2}}, launches: 1},
 		{rule: "pods that are gone leave their room", needs: []podneeds.Need{room}, stock: 9,
-			planned: []placed{{pods.ID: 2}, {room.ID: 2}}, standing: []placed{{}, {}}, surplus: 1},
+			planned: []placed{{pods.ID: 2}, {room.ID: 2}}, podsByNode: []placed{{}, {}}, surplus: 1},
 		{rule: "any pod comes first", needs: []podneeds.Need{low, room}, stock: 1, launches: 1, short: 1},
 		{rule: "no other cluster gives up a node for it", needs: []podneeds.Need{room}, short: 2,
 			change: func(c *Cluster) {
@@ -65,19 +65,19 @@ func TestHeadroom(t *testing.T) {
 					{Offering: "node", Domain: "a", Priority: math.MinInt32, Machines: 5}}
 			}},
 		{rule: "a consolidation moves it to free room", needs: []podneeds.Need{running(1), headroomOf(8, 1)}, stock: 9,
-			planned: []placed{{pods.ID: 1}, {headroomOf(8, 1).ID: 1}}, standing: []placed{{pods.ID: 1}, {}}, surplus: 1,
+			planned: []placed{{pods.ID: 1}, {headroomOf(8, 1).ID: 1}}, podsByNode: []placed{{pods.ID: 1}, {}}, surplus: 1,
 			change: func(c *Cluster) { c.Consolidate = true }},
 		{rule: "a consolidation keeps it", needs: []podneeds.Need{running(2), headroomOf(8, 2)}, stock: 9,
-			planned: []placed{{pods.ID: 1, room.ID: 1}, {pods.ID: 1, room.ID: 1}}, standing: []placed{{pods.ID: 1}, {pods.ID: 1}},
+			planned: []placed{{pods.ID: 1, room.ID: 1}, {pods.ID: 1, room.ID: 1}}, podsByNode: []placed{{pods.ID: 1}, {pods.ID: 1}},
 			change: func(c *Cluster) { c.Consolidate = true }},
 	} {
 		t.Run(test.rule, func(t *testing.T) {
-			c := &Cluster{ID: "main", Needs: test.needs, Correct: true, Standing: map[string]map[string]int32{}}
+			c := &Cluster{ID: "main", Needs: test.needs, FollowRunningPods: true, PodsByNode: map[string]map[string]int32{}}
 			for i := range test.planned {
 				id := string(rune('a' + i))
-				m, standing := node(id, test.planned[i], test.standing[i])
+				m, podsByNode := node(id, test.planned[i], test.podsByNode[i])
 				c.Machines = append(c.Machines, m)
-				c.Standing[id] = standing
+				c.PodsByNode[id] = podsByNode
 			}
 			if test.change != nil {
 				test.change(c)
@@ -95,8 +95,8 @@ func TestHeadroom(t *testing.T) {
 				}
 			}
 			if len(plan.Launches) != test.launches || len(plan.Claims) != test.claims || surplus != test.surplus || short != test.short ||
-				len(plan.Setbacks) > 0 {
-				t.Errorf("%d launches, %d claims, %d surplus, %d short, setbacks %v", len(plan.Launches), len(plan.Claims), surplus, short, plan.Setbacks)
+				len(plan.SchedulingBackoffs) > 0 {
+				t.Errorf("%d launches, %d claims, %d surplus, %d short, setbacks %v", len(plan.Launches), len(plan.Claims), surplus, short, plan.SchedulingBackoffs)
 			}
 		})
 	}
@@ -110,16 +110,16 @@ func TestHeadroomMovesWherePodsLeaveRoom(t *testing.T) {
 	room.Profile.Requirements = []capacity.Requirement{{Key: "zone", Operator: capacity.OperatorIn, Values: []string{"a"}}}
 	room.ID = room.Profile.ID()
 	offering := capacity.Offering{Name: "node", Cost: 1, Allocatable: capacity.Resources{"cpu": 16000}}
-	c := &Cluster{ID: "main", Needs: []podneeds.Need{pods, room}, Correct: true,
-		Standing: map[string]map[string]int32{"m-a": {pods.ID: 1}, "m-b": {}}}
+	c := &Cluster{ID: "main", Needs: []podneeds.Need{pods, room}, FollowRunningPods: true,
+		PodsByNode: map[string]map[string]int32{"m-a": {pods.ID: 1}, "m-b": {}}}
 	for zone, planned := range map[string]string{"a": room.ID, "b": pods.ID} {
 		labels := map[string]string{"zone": zone}
 		offering.Domains = append(offering.Domains, capacity.Domain{Name: zone, Available: 5, Labels: labels})
 		c.Machines = append(c.Machines, Machine{ID: "m-" + zone, Offering: "node", Domain: zone, State: MachineActive, Cost: 1,
-			Labels: labels, Allocatable: offering.Allocatable, Allotment: Allotment{Pods: map[string]int32{planned: 1}}})
+			Labels: labels, Allocatable: offering.Allocatable, Assignment: Assignment{Pods: map[string]int32{planned: 1}}})
 	}
 	plan := Make([]capacity.Offering{offering}, c)
-	if len(plan.Launches) != 1 || plan.Launches[0].Domain != "a" || plan.Launches[0].Allotment.Pods[room.ID] != 1 {
+	if len(plan.Launches) != 1 || plan.Launches[0].Domain != "a" || plan.Launches[0].Assignment.Pods[room.ID] != 1 {
 		t.Errorf("launches %v, want one in zone a for the headroom", plan.Launches)
 	}
 }
@@ -150,15 +150,15 @@ func TestPodsComeBeforeHeadroomWithinALimit(t *testing.T) {
 		{"a limit of launches changes nothing", gpuPods(1, nil), Limit{Unit: UnitLaunches}, 0, 3},
 	} {
 		t.Run(test.rule, func(t *testing.T) {
-			c := &Cluster{ID: "main", Needs: []podneeds.Need{test.pods, room}, Correct: true, Standing: map[string]map[string]int32{}}
-			add := func(offering string, state MachineState, allotment Allotment) {
-				id := fmt.Sprint("m-", len(c.Standing))
-				m := Machine{ID: id, Offering: offering, Domain: "a", State: state, Settled: true, Cost: 1, Allotment: allotment}
+			c := &Cluster{ID: "main", Needs: []podneeds.Need{test.pods, room}, FollowRunningPods: true, PodsByNode: map[string]map[string]int32{}}
+			add := func(offering string, state MachineState, assignment Assignment) {
+				id := fmt.Sprint("m-", len(c.PodsByNode))
+				m := Machine{ID: id, Offering: offering, Domain: "a", State: state, Settled: true, Cost: 1, Assignment: assignment}
 				c.Machines = append(c.Machines, m)
-				c.Standing[id] = map[string]int32{}
+				c.PodsByNode[id] = map[string]int32{}
 			}
 			for range 3 {
-				add("cpu", MachineActive, Allotment{Pods: map[string]int32{room.ID: 1}})
+				add("cpu", MachineActive, Assignment{Pods: map[string]int32{room.ID: 1}})
 			}
 			left := test.limit.Left
 			rest := 0
@@ -178,7 +178,7 @@ func TestPodsComeBeforeHeadroomWithinALimit(t *testing.T) {
 				c.Machines = slices.DeleteFunc(c.Machines, func(m Machine) bool { return m.State == MachineReclaiming })
 				for i := range c.Machines {
 					m := &c.Machines[i]
-					m.Allotment = plan.Allotments[m.ID]
+					m.Assignment = plan.Assignments[m.ID]
 					for _, set := range plan.Reclaims {
 						if slices.Contains(set.Surplus, m.ID) {
 							m.State = MachineReclaiming
@@ -186,9 +186,9 @@ func TestPodsComeBeforeHeadroomWithinALimit(t *testing.T) {
 					}
 				}
 				for _, l := range plan.Launches {
-					add(l.Offering, MachineActive, l.Allotment)
-					pods := l.Allotment.Pods[test.pods.ID]
-					c.Standing[c.Machines[len(c.Machines)-1].ID][test.pods.ID] = pods
+					add(l.Offering, MachineActive, l.Assignment)
+					pods := l.Assignment.Pods[test.pods.ID]
+					c.PodsByNode[c.Machines[len(c.Machines)-1].ID][test.pods.ID] = pods
 					c.Needs[0].Pending -= pods
 				}
 			}

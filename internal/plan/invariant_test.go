@@ -20,7 +20,7 @@ type carrier struct {
 	labels         map[string]string
 	taints         []corev1.Taint
 	allocatable    capacity.Resources
-	allotment      map[string]int32
+	assignment     map[string]int32
 	before         map[string]int32
 }
 
@@ -45,20 +45,20 @@ func checkPlan(in input, p decision) error {
 		if stock[at] < 0 {
 			return fmt.Errorf("launches beyond the stock of %s", at)
 		}
-		if len(l.Allotment.Pods) == 0 {
+		if len(l.Assignment.Pods) == 0 {
 			return fmt.Errorf("launch of %s for nothing", at)
 		}
 	}
 	for _, c := range in.Clusters {
 		var carriers []carrier
 		for _, m := range c.Machines {
-			a, ok := p.Allotments[m.ID]
+			a, ok := p.Assignments[m.ID]
 			if !ok {
 				return fmt.Errorf("machine %s has no allotment in the plan", m.ID)
 			}
 			l := map[string]string{corev1.LabelHostname: m.ID}
 			maps.Copy(l, m.Labels)
-			carriers = append(carriers, carrier{m.ID, m.Offering, m.State, l, m.Taints, m.Allocatable, a.Pods, m.Allotment.Pods})
+			carriers = append(carriers, carrier{m.ID, m.Offering, m.State, l, m.Taints, m.Allocatable, a.Pods, m.Assignment.Pods})
 		}
 		for i, l := range p.Launches {
 			if l.Cluster != c.ID {
@@ -68,7 +68,7 @@ func checkPlan(in input, p decision) error {
 				o := offerings[name]
 				all := maps.Clone(labels[name+"/"+domain])
 				maps.Copy(all, l.Labels)
-				return carrier{fmt.Sprintf("launch %d", i), name, plan.MachineInFlight, all, o.Taints, o.Allocatable, l.Allotment.Pods, nil}
+				return carrier{fmt.Sprintf("launch %d", i), name, plan.MachineInFlight, all, o.Taints, o.Allocatable, l.Assignment.Pods, nil}
 			}
 			carriers = append(carriers, as(l.Offering, l.Domain))
 			if slices.Contains(l.Alternatives, l.Offering) || slices.Contains(l.OtherDomains, l.Domain) {
@@ -116,7 +116,7 @@ func checkRoom(c plan.Cluster, _ decision, carriers []carrier) error {
 	for _, h := range carriers {
 		used := capacity.Resources{}
 		count := int64(0)
-		for id, n := range h.allotment {
+		for id, n := range h.assignment {
 			need, ok := needs[id]
 			if !ok || n <= 0 {
 				return fmt.Errorf("%s carries %d of %s, which is no need", h.name, n, id)
@@ -152,7 +152,7 @@ func checkCounts(c plan.Cluster, p decision, carriers []carrier) error {
 	met := map[string]int32{}
 	inFlight := map[string]int32{}
 	for _, h := range carriers {
-		for id, n := range h.allotment {
+		for id, n := range h.assignment {
 			if h.state == plan.MachineInFlight {
 				inFlight[id] += n
 			} else {
@@ -187,7 +187,7 @@ func checkApart(c plan.Cluster, _ decision, carriers []carrier) error {
 	needs := needsOf(c)
 	taken := map[string]int32{}
 	for _, h := range carriers {
-		for id, n := range h.allotment {
+		for id, n := range h.assignment {
 			for _, a := range needs[id].Profile.AntiAffinity {
 				value, ok := h.labels[a.TopologyKey]
 				if a.TopologyKey == corev1.LabelHostname {
@@ -240,13 +240,13 @@ func checkTogether(c plan.Cluster, _ decision, carriers []carrier) error {
 		total[g] += n.Count
 		bound[g] += n.Count - n.Pending
 		for _, h := range carriers {
-			placed[g] += h.allotment[n.ID]
+			placed[g] += h.assignment[n.ID]
 		}
 	}
 	needs := needsOf(c)
 	at := map[string]string{}
 	for _, h := range carriers {
-		for id, n := range h.allotment {
+		for id, n := range h.assignment {
 			g := group(needs[id])
 			if h.state == plan.MachineActive {
 				up[g] += n
@@ -278,7 +278,7 @@ func checkReclaims(c plan.Cluster, p decision, carriers []carrier) error {
 	for _, l := range p.Launches {
 		if l.Cluster == c.ID {
 			launched[l.Offering] = true
-			forMoves = forMoves || l.Allotment.Keeps > 0
+			forMoves = forMoves || l.Assignment.TargetUsage > 0
 		}
 	}
 	for _, r := range p.Reclaims {
@@ -286,13 +286,13 @@ func checkReclaims(c plan.Cluster, p decision, carriers []carrier) error {
 			continue // another cluster's
 		}
 		// Only a consolidation that needs none of the launches goes on beside them.
-		beside := !forMoves && !slices.ContainsFunc(r.Candidates, func(id string) bool { return !p.Allotments[id].Leaving })
+		beside := !forMoves && !slices.ContainsFunc(r.Candidates, func(id string) bool { return !p.Assignments[id].Leaving })
 		if c.Held || (launched[r.Offering] && !beside) || int(r.Count) != len(r.Surplus) || r.Count == 0 {
 			return fmt.Errorf("reclaim that ought not to be: %+v", r)
 		}
 		var pool []string
 		for _, m := range c.Machines {
-			keeps := p.Allotments[m.ID].Keeps > 0 && !slices.Contains(r.Surplus, m.ID) // pods that do not move again
+			keeps := p.Assignments[m.ID].TargetUsage > 0 && !slices.Contains(r.Surplus, m.ID) // pods that do not move again
 			if m.State == plan.MachineActive && m.Offering == r.Offering && m.Domain == r.Domain && !keeps {
 				pool = append(pool, m.ID)
 			}
@@ -302,13 +302,13 @@ func checkReclaims(c plan.Cluster, p decision, carriers []carrier) error {
 			return fmt.Errorf("candidates %v of %v", r.Candidates, pool)
 		}
 		for _, id := range r.Surplus {
-			if !slices.Contains(pool, id) || len(p.Allotments[id].Pods) > 0 {
+			if !slices.Contains(pool, id) || len(p.Assignments[id].Pods) > 0 {
 				return fmt.Errorf("%s is reclaimed and wanted", id)
 			}
 		}
 	}
 	for _, h := range carriers {
-		if slices.Contains(p.Cancel, h.name) && (c.Held || h.state != plan.MachineInFlight || len(h.allotment) > 0) {
+		if slices.Contains(p.Cancel, h.name) && (c.Held || h.state != plan.MachineInFlight || len(h.assignment) > 0) {
 			return fmt.Errorf("%s is cancelled and wanted", h.name)
 		}
 	}
@@ -355,9 +355,9 @@ func checkSpread(in input, p decision, c plan.Cluster, carriers []carrier) error
 				}
 			}
 			for _, h := range carriers {
-				if v := h.labels[s.TopologyKey]; h.allotment[n.ID] > 0 || h.before[n.ID] > 0 {
-					now[v] += h.allotment[n.ID]
-					grew[v] += h.allotment[n.ID] - h.before[n.ID]
+				if v := h.labels[s.TopologyKey]; h.assignment[n.ID] > 0 || h.before[n.ID] > 0 {
+					now[v] += h.assignment[n.ID]
+					grew[v] += h.assignment[n.ID] - h.before[n.ID]
 				}
 			}
 			least := slices.Min(append(slices.Collect(maps.Values(now)), 1<<30))

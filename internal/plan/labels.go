@@ -32,17 +32,24 @@ func withNodeLabels(offerings []capacity.Offering, c *Cluster) ([]capacity.Offer
 	return offerings, &out
 }
 
-// addReported adds labels by domain. Those that all domains have become labels of the offering, as the keys of domains count as topology.
+// addReported adds the labels that the nodes of each domain have reported. A label that all domains share becomes a label of the offering, because
+// the keys of a domain's labels count as topology keys.
 func addReported(o *capacity.Offering, reported map[string]map[string]string) {
 	common := maps.Clone(reported[o.Domains[0].Name])
 	for _, d := range o.Domains {
-		maps.DeleteFunc(common, func(key, value string) bool { own, has := reported[d.Name][key]; return !has || own != value })
+		maps.DeleteFunc(common, func(key, value string) bool {
+			own, has := reported[d.Name][key]
+			return !has || own != value
+		})
 	}
 	o.Labels = model.MergeLabels([]map[string]string{o.Labels, common})
 	o.Domains = slices.Clone(o.Domains)
 	for i, d := range o.Domains {
 		o.Domains[i].Labels = model.MergeLabels([]map[string]string{d.Labels, reported[d.Name]})
-		maps.DeleteFunc(o.Domains[i].Labels, func(key, _ string) bool { _, has := common[key]; return has })
+		maps.DeleteFunc(o.Domains[i].Labels, func(key, _ string) bool {
+			_, isCommon := common[key]
+			return isCommon
+		})
 	}
 }
 

@@ -8,46 +8,53 @@ import (
 	"github.com/drover-sh/drover/internal/plan/model"
 )
 
-// The scheduler may give other evicted pods the room that a saving has planned for the second replica of a service without a rule. The
-// drain would then wait until its deadline, and use up a disruption budget. The functions in this file find that replica a new place.
+// A consolidation leaves each service without a spread constraint on two nodes. The scheduler may give the room that was planned for the second
+// replica to other evicted pods. The drain would then wait until its deadline, and use up a disruption budget. The functions in this file find a new
+// place for that replica.
 
-// placeLastReplicas gives each last replica a place apart from its service.
+// placeLastReplicas gives each last replica a place on a node that has no other pod of its service.
 func (p *planner) placeLastReplicas() {
 	for _, r := range lastReplicas(p.placer) {
-		before := len(p.Hosts)
-		if !r.hasPlace(p.placer) && p.Try(func() bool { return r.place(p.placer) }) && len(p.Hosts) > before {
-			p.launchedForMoves = model.Including(p.launchedForMoves, r.demand)
+		if r.hasPlace(p.placer) {
+			continue
+		}
+		nodesBefore := len(p.Nodes)
+		placed := p.Try(func() bool { return r.place(p.placer) })
+		if placed && len(p.Nodes) > nodesBefore {
+			p.launchedForMoves = model.AppendUnique(p.launchedForMoves, r.need)
 		}
 	}
 }
 
-// lastReplica runs on a draining machine, and its service has only one other machine. So the drain can move it only to a third one.
+// lastReplica is a pod on a draining machine whose service has only one other machine. So the drain can move it only to a third one.
 type lastReplica struct {
-	demand      *model.Demand
-	from, other *model.Host
+	need        *model.Need
+	from, other *model.Node
 }
 
-// lastReplicas returns them only if the drains have no other pods left, as these could take a new place, too.
+// lastReplicas returns the last replicas on all draining machines. It returns none while these machines run other pods, which could take a new place, too.
 func lastReplicas(p *placer) (last []lastReplica) {
-	machines := p.Hosts[:len(p.Machines)]
-	isDraining := func(h *model.Host) bool { return h.State() == model.StateReclaiming && len(h.Machine.Running) > 0 }
-	if !slices.ContainsFunc(machines, isDraining) || !p.Surveyed() {
+	machines := p.Nodes[:len(p.Machines)]
+	isDraining := func(node *model.Node) bool {
+		return node.State() == model.StateReclaiming && len(node.Machine.Running) > 0
+	}
+	if !slices.ContainsFunc(machines, isDraining) || !p.KnowsRunningPods() {
 		return nil
 	}
-	others := map[podneeds.ServiceID][]*model.Host{}
-	for _, h := range machines {
-		for id := range h.Machine.Replicas {
-			if !isDraining(h) {
-				others[id] = append(others[id], h)
+	others := map[podneeds.ServiceID][]*model.Node{}
+	for _, node := range machines {
+		for id := range node.Machine.Replicas {
+			if !isDraining(node) {
+				others[id] = append(others[id], node)
 			}
 		}
 	}
-	for _, h := range machines {
-		if !isDraining(h) {
+	for _, node := range machines {
+		if !isDraining(node) {
 			continue
 		}
-		found := lastReplicasOn(p, h, others)
-		if int32(len(found)) < runningPods(h) {
+		found := lastReplicasOn(p, node, others)
+		if int32(len(found)) < runningPods(node) {
 			return nil
 		}
 		last = append(last, found...)
@@ -55,67 +62,69 @@ func lastReplicas(p *placer) (last []lastReplica) {
 	return last
 }
 
-// lastReplicasOn is for one machine. others has the machines of each service that are not draining.
-func lastReplicasOn(p *placer, h *model.Host, others map[podneeds.ServiceID][]*model.Host) (last []lastReplica) {
-	for _, id := range mathutil.SortedKeys(h.Machine.Replicas) {
-		_, wasSpread := p.in.Memory.spreadServices[h.Machine.ID][id]
-		if d := p.ByID[h.Machine.Replicas[id]]; d != nil && wasSpread && len(others[id]) == 1 {
-			last = append(last, lastReplica{demand: d, from: h, other: others[id][0]})
+// lastReplicasOn returns the last replicas on one machine. others has the machines of each service that are not draining.
+func lastReplicasOn(p *placer, node *model.Node, others map[podneeds.ServiceID][]*model.Node) (last []lastReplica) {
+	for _, id := range mathutil.SortedKeys(node.Machine.Replicas) {
+		_, wasSpread := p.in.Memory.spreadServices[node.Machine.ID][id]
+		if need := p.ByID[node.Machine.Replicas[id]]; need != nil && wasSpread && len(others[id]) == 1 {
+			last = append(last, lastReplica{need: need, from: node, other: others[id][0]})
 		}
 	}
 	return last
 }
 
-// spreadServices returns, for each machine that a saving removes, its services that ran on several nodes when the saving was planned. A
-// service on a single node has two while its pods move, and needs no second one afterwards.
+// spreadServices returns, for each machine that a consolidation removes, its services that ran on several nodes when the consolidation was planned. A
+// service on a single node also has two nodes while its pods move, but needs no second one afterwards.
 func spreadServices(p *placer) map[string]podneeds.Replicas {
 	var services map[string]podneeds.Replicas
-	for _, h := range p.Hosts[:len(p.Machines)] {
-		listed, known := p.in.Memory.spreadServices[h.Machine.ID]
-		if !known && h.Leaving {
-			listed = h.Machine.Replicas
+	for _, node := range p.Nodes[:len(p.Machines)] {
+		listed, known := p.in.Memory.spreadServices[node.Machine.ID]
+		if !known && node.Leaving {
+			listed = node.Machine.Replicas
 		}
-		if h.Leaving || (known && h.Reclaiming()) {
+		if node.Leaving || (known && node.Reclaiming()) {
 			if services == nil {
 				services = map[string]podneeds.Replicas{}
 			}
-			services[h.Machine.ID] = listed
+			services[node.Machine.ID] = listed
 		}
 	}
 	return services
 }
 
-func runningPods(h *model.Host) (pods int32) {
-	for _, n := range h.Machine.Running {
+func runningPods(node *model.Node) (pods int32) {
+	for _, n := range node.Machine.Running {
 		pods += n
 	}
 	return pods
 }
 
-func (r lastReplica) mayUse(h *model.Host) bool {
-	return h != r.other && !h.Reclaiming() && keepsRank(h, r.from, r.demand)
+func (r lastReplica) mayUse(node *model.Node) bool {
+	return node != r.other && !node.Reclaiming() && keepsRank(node, r.from, r.need)
 }
 
 func (r lastReplica) hasPlace(p *placer) bool {
-	return slices.ContainsFunc(p.HostsOf(r.demand), func(h *model.Host) bool { return r.mayUse(h) && p.Open(h, r.demand) > 0 })
+	return slices.ContainsFunc(p.NodesOf(r.need), func(node *model.Node) bool { return r.mayUse(node) && p.OpenPlaces(node, r.need) > 0 })
 }
 
-// place gives the replica free room, or a new node with which the saving still pays. Otherwise its machine stays, which ends the drain.
+// place gives the replica free room, or else a new node with which the consolidation still saves enough. If neither exists, the replica stays on its
+// machine, which ends the drain.
 func (r lastReplica) place(p *placer) bool {
-	d := r.demand
-	if p.Missing(d) == 0 && p.Open(r.other, d) > 0 {
-		p.Place(r.other, d, -1)
+	need := r.need
+	if p.Unplaced(need) == 0 && p.OpenPlaces(r.other, need) > 0 {
+		p.Place(r.other, need, -1)
 	}
-	if p.Missing(d) <= 0 {
+	if p.Unplaced(need) <= 0 {
 		return false
 	}
-	within := d.DomainsOf(r.from)
-	if p.fillAmong(d, 1, within, r.mayUse) > 0 {
+	within := need.DomainsOf(r.from)
+	if p.fillFreeRoomAmong(need, 1, within, r.mayUse) > 0 {
 		return true
 	}
-	launch := func() int32 { return p.launch(d, 1, within) }
-	if e := p.estimate(launch); e.placed > 0 && e.price <= r.from.Cost-leastSavingOf(r.from) {
+	launch := func() int32 { return p.launch(need, 1, within) }
+	e := p.estimate(launch)
+	if e.placed > 0 && e.price <= r.from.Cost-minSavingsFraction(r.from)*r.from.Cost {
 		return launch() > 0
 	}
-	return p.put(d, 1, model.Where{Host: r.from}) > 0
+	return p.placeNeed(need, 1, model.NodeFilter{Node: r.from}) > 0
 }

@@ -23,7 +23,7 @@ func TestExpectedDaemonSetsMakeNoNeedImpossible(t *testing.T) {
 	}
 }
 
-// A plan examines a limited number of hosts and offerings. The needs of lowest priority then get no place.
+// A plan examines a limited number of nodes and offerings. The needs of lowest priority then get no place.
 func TestVisitsAreLimited(t *testing.T) {
 	large := &Cluster{ID: "large"}
 	for i := range 100 {
@@ -34,7 +34,7 @@ func TestVisitsAreLimited(t *testing.T) {
 	p := plannerFor([]capacity.Offering{{Name: "small", Allocatable: capacity.Resources{"cpu": 1000}, Cost: 1,
 		Domains: []capacity.Domain{{Name: "a", Available: 1}}}}, large)
 	p.Visits = 5000
-	p.serve()
+	p.placeUnits()
 	first := p.reasons[p.ByID[large.Needs[99].ID].Index].why
 	last := p.reasons[p.ByID[large.Needs[0].ID].Index].why
 	if strings.Contains(first, tooManyKinds) || !strings.Contains(last, tooManyKinds) {
@@ -76,12 +76,12 @@ func TestRepackingLeavesEffortForLaterSteps(t *testing.T) {
 	}
 	p := plannerFor(offerings, &Cluster{Needs: []podneeds.Need{cpuNeedOf(4, 8)}})
 	p.Effort = 100
-	p.serve()
+	p.placeUnits()
 	if p.Effort <= 0 {
 		t.Errorf("the effort that is left is %d, want some", p.Effort)
 	}
 }
 
 func plannerFor(offerings []capacity.Offering, c *Cluster) *planner {
-	return newPlanner(prepare(offerings, c, c.translate(c.Machines), c.Needs))
+	return newPlanner(prepare(offerings, c, c.modelMachines(c.Machines), c.Needs))
 }

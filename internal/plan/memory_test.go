@@ -41,14 +41,14 @@ func newLivedIn(seed int64) *livedIn {
 		}
 		c.offerings = append(c.offerings, o)
 	}
-	c.Review = &Review{}
-	c.Correct = true
+	c.Search = &SearchOptions{}
+	c.FollowRunningPods = true
 	c.IgnoresPlans = seed%5 == 4
 	c.Daemons = []podneeds.Daemon{{Resources: capacity.Resources{"cpu": 100}}}
 	// Its pod never runs. So each plan tells the zones apart, and breaks ties between machines in the same way.
 	c.Needs = []podneeds.Need{{ID: "too large", Count: 1, Pending: 1, Profile: podneeds.Profile{Resources: capacity.Resources{"cpu": 99_000},
 		Spread: []podneeds.Spread{{TopologyKey: corev1.LabelTopologyZone, MaxSkew: 1, WhenUnsatisfiable: corev1.ScheduleAnyway}}}}}
-	for len(c.Machines) < fewestRemembered+30 {
+	for len(c.Machines) < minMachinesForMemory+30 {
 		for range 20 {
 			c.addService()
 		}
@@ -94,19 +94,19 @@ func (c *livedIn) addService() {
 func (c *livedIn) input() *Cluster {
 	in := c.Cluster
 	in.Machines = slices.Clone(c.Machines)
-	in.Standing = nil
+	in.PodsByNode = nil
 	if c.surveyed {
-		in.Standing = maps.Clone(c.running)
+		in.PodsByNode = maps.Clone(c.running)
 	}
 	return &in
 }
 
 func (c *livedIn) carryOut(p Plan) {
 	c.Memory = p.Memory
-	c.Setbacks = append(slices.Clip(c.Setbacks), p.Setbacks...)
+	c.SchedulingBackoffs = append(slices.Clip(c.SchedulingBackoffs), p.SchedulingBackoffs...)
 	for i := range c.Machines {
 		m := &c.Machines[i]
-		m.Allotment = p.Allotments[m.ID]
+		m.Assignment = p.Assignments[m.ID]
 		m.Trial = p.Trials[m.ID]
 		m.Retiring = nil
 		if at := slices.IndexFunc(p.Retiring, func(r Retiring) bool { return r.Machine == m.ID }); at >= 0 {
@@ -116,7 +116,7 @@ func (c *livedIn) carryOut(p Plan) {
 	for _, l := range p.Launches {
 		o := c.offerings[slices.IndexFunc(c.offerings, func(o capacity.Offering) bool { return o.Name == l.Offering })]
 		c.Machines = append(c.Machines, Machine{ID: c.name("m"), Offering: o.Name, Domain: l.Domain, State: MachineInFlight, Cost: o.Cost,
-			Labels: map[string]string{corev1.LabelTopologyZone: l.Domain}, Allocatable: o.Allocatable, Allotment: l.Allotment, Trial: l.Trial})
+			Labels: map[string]string{corev1.LabelTopologyZone: l.Domain}, Allocatable: o.Allocatable, Assignment: l.Assignment, Trial: l.Trial})
 	}
 }
 
@@ -150,7 +150,7 @@ func (c *livedIn) bind(share float64) {
 		}
 		m.Settled = true
 		for _, n := range c.Needs {
-			if pods := min(n.Pending, m.Allotment.Pods[n.ID]-c.running[m.ID][n.ID]); pods > 0 {
+			if pods := min(n.Pending, m.Assignment.Pods[n.ID]-c.running[m.ID][n.ID]); pods > 0 {
 				c.count(n.ID, "", -pods)
 				c.count(n.ID, m.ID, pods)
 			}
@@ -221,7 +221,7 @@ func (c *livedIn) change() string {
 		"emptied":        func() { c.evict(m.ID, false) },
 		"taint":          func() { m.Taints = []corev1.Taint{{Key: "new", Effect: corev1.TaintEffectNoSchedule}} },
 		"smaller node":   func() { m.Allocatable = m.Allocatable.Add(capacity.Resources{"cpu": -1000}) },
-		"lost allotment": func() { m.Allotment = Allotment{} },
+		"lost allotment": func() { m.Assignment = Assignment{} },
 		"new DaemonSet": func() {
 			c.Daemons = append(slices.Clip(c.Daemons), podneeds.Daemon{Resources: capacity.Resources{"cpu": 5}})
 		},
@@ -280,10 +280,10 @@ func TestAPlanWithMemoryEqualsACompleteOne(t *testing.T) {
 		c := newLivedIn(seed)
 		for step := range 40 {
 			change := c.change()
-			c.Review = &Review{Skip: step%20 != 19}
+			c.Search = &SearchOptions{Skip: step%20 != 19}
 			in := c.input()
 			got := Make(c.offerings, in)
-			if last := in.usableMemory(); last != nil && len(last.Select(in.restInput(in.translate(in.Machines))).Planned()) < len(in.Needs)/2 {
+			if last := in.usableMemory(); last != nil && len(last.Select(in.incrementalInput(in.modelMachines(in.Machines))).Planned()) < len(in.Needs)/2 {
 				partial++
 			}
 			plans++
@@ -303,10 +303,10 @@ func TestAPlanWithMemoryEqualsACompleteOne(t *testing.T) {
 
 func TestOnlyChangedAndRelatedNeedsArePlanned(t *testing.T) {
 	c := newLivedIn(3)
-	c.Review = &Review{Skip: true}
+	c.Search = &SearchOptions{Skip: true}
 	planned := func() (ids []string) {
 		in := c.input()
-		for _, n := range in.usableMemory().Select(in.restInput(in.translate(in.Machines))).Planned() {
+		for _, n := range in.usableMemory().Select(in.incrementalInput(in.modelMachines(in.Machines))).Planned() {
 			ids = append(ids, n.ID)
 		}
 		return ids
@@ -328,7 +328,7 @@ func TestOnlyChangedAndRelatedNeedsArePlanned(t *testing.T) {
 
 func TestAMachineThatBeginsToRetireTakesACompletePlan(t *testing.T) {
 	c := newLivedIn(3)
-	c.Review = &Review{Skip: true}
+	c.Search = &SearchOptions{Skip: true}
 	stays := c.Machines[slices.IndexFunc(c.Machines, func(m Machine) bool { return m.Retiring == nil })]
 	c.evict(stays.ID, false)
 	in := c.input()

@@ -10,8 +10,8 @@ import (
 	"github.com/drover-sh/drover/internal/plan/packers"
 )
 
-// Pods that arrive one service at a time get nodes that are just large enough, and a merge later replaces these by one set of nodes. Larger nodes
-// from the start would cost more, as the planner cannot tell when new services will stop coming. Pods move only once, so an early merge would leave
+// Pods that arrive one service at a time get nodes that are just large enough. A merge later replaces these by one set of nodes. Larger nodes from
+// the start would cost more, because the planner cannot tell when new services will stop coming. Pods move only once, so an early merge would leave
 // out the later machines for good. So if a tenth of the machines are new, and at least three, consolidation waits until the cluster stops growing,
 // for at most 15 minutes.
 //
@@ -21,7 +21,7 @@ import (
 //     the small nodes and one that holds all pods, there may be no merge.
 //   - It leaves out nodes for which a scheduled budget of 0 begins within 30 minutes. In a window of less than an hour, it uses the first half.
 //
-// If the demand falls during a merge, the new nodes are too large for an hour. If it keeps falling and returning, a merge rarely pays.
+// If the demand falls during a merge, the new nodes are too large for an hour. If it keeps falling and returning, a merge rarely pays off.
 
 const (
 	// maxRepacked and maxRegrouped bound the machines that one merge replaces, as the old and the new ones are paid for at the same time. Later
@@ -30,53 +30,66 @@ const (
 	maxRegrouped = 256
 	// maxDrainRounds bounds them further, as a multiple of the machines that a budget drains at a time.
 	maxDrainRounds = 16
-	// A merge is also tried without its twins if they are more than fewTwins of its cost, and only without them above mostTwins.
-	fewTwins  = 0.1
-	mostTwins = 0.5
+	// Some new nodes of a merge may have the same offering as an old one. If these make up more than retryLikeForLike of its cost, the merge is also
+	// tried without them. Above maxLikeForLike, it is tried only without them.
+	retryLikeForLike = 0.1
+	maxLikeForLike   = 0.5
 )
 
-// mergers returns sets of machines that cheaper new nodes could replace, if the Review asks for that. most is how many machines may be drained
-// at a time. Sets whose new nodes would not wait long for the drains come first, and then those that gain most.
-func (c consolidation) mergers(most int32) (found []merger) {
+// findMerges returns sets of machines that cheaper new nodes could replace, if SearchOptions.Merge is set. maxMoves is how many machines may be
+// drained at a time. Sets whose new nodes would not wait long for the drains come first, and then those that gain most.
+func (c *consolidation) findMerges(maxMoves int32) (found []mergeOption) {
 	// The target of an earlier consolidation may have room once its pods have arrived.
-	awaitsPods := func(h *model.Host) bool { return h.Busy && h.Keeps > 0 && h.Pods > 0 }
-	if c.in.Review == nil || !c.in.Review.Merge || slices.ContainsFunc(c.Hosts, awaitsPods) {
+	awaitsPods := func(node *model.Node) bool { return c.busy.Has(node) && node.TargetUsage > 0 && node.Pods > 0 }
+	if c.in.Search == nil || !c.in.Search.Merge || slices.ContainsFunc(c.Nodes, awaitsPods) {
 		return nil
 	}
-	c.WithOwnEffort(maxSearch, func() { found = c.repacked(most) })
+	c.WithOwnEffort(maxSearchEffort, func() { found = c.mergesByRepacking(maxMoves) })
 	limits := c.SpotLimits()
 	repacked := len(found)
-	found = slices.DeleteFunc(found, func(m merger) bool { return !limits.Allow(m.hosts) })
-	c.WithOwnEffort(maxSearch, func() { found = append(found, c.regrouped(most, len(found) < repacked)...) })
-	step := int32(math.MaxInt32)
-	if most != math.MaxInt32 {
-		step = cmp.Or(c.in.Review.Step, step)
+	found = slices.DeleteFunc(found, func(m mergeOption) bool { return !limits.Allow(m.drafts) })
+	exceededSpotLimits := len(found) < repacked
+	c.WithOwnEffort(maxSearchEffort, func() { found = append(found, c.mergesByRegrouping(maxMoves, exceededSpotLimits)...) })
+	maxLaunches := int32(math.MaxInt32)
+	if maxMoves != math.MaxInt32 {
+		maxLaunches = cmp.Or(c.in.Search.MaxReplacements, maxLaunches)
 	}
-	slices.SortStableFunc(found, func(a, b merger) int {
-		return cmp.Or(cmp.Compare(a.launchesBeyond(step), b.launchesBeyond(step)), cmp.Compare(b.gain, a.gain))
+	slices.SortStableFunc(found, func(a, b mergeOption) int {
+		return cmp.Or(cmp.Compare(a.launchesBeyond(maxLaunches), b.launchesBeyond(maxLaunches)), cmp.Compare(b.gain, a.gain))
 	})
 	return found
 }
 
-// merge makes the first of the merges that the guards accept, and reports whether there was one. In a rehearsal, misplaced pods may keep
-// machines that cost up to half of its saving: it still pays then, and hardly any set of nodes would suit kube-scheduler in every order.
-func merge(found []merger, rehearse bool) bool {
-	return slices.ContainsFunc(found, func(m merger) bool {
-		r := m.revision()
-		r.Guards = []model.Guard{leavesHalfOfLimits(m.p), m.p.KeepsAllWidths(), m.p.KeepsServices, m.p.KeepsAllowedPlaces(),
-			alternatives.KeepsSaving(m.p, m.replaced...)}
-		if rehearse {
-			r.Guards = append(r.Guards, passesRehearsal(m.p, m.saving/2))
+// applyFirstMerge applies the first of the merges that the guards accept. It returns the moves, or false if there is no such merge.
+//
+// The validation lets misplaced pods keep machines that cost up to half of the savings. The merge still saves money then, and hardly any set of nodes
+// would suit kube-scheduler in every order.
+func (c *consolidation) applyFirstMerge(merges []mergeOption, validate bool) (moves []move, ok bool) {
+	for _, m := range merges {
+		proposal := m.proposal()
+		proposal.Guards = []model.Guard{
+			leavesHalfOfLimits(c.Placement), c.KeepsAllSpreads(), c.KeepsServices, c.KeepsAllowedPlaces(),
+			alternatives.KeepsSavings(c.Placement, m.replaced...),
 		}
-		return m.p.Improve(r)
-	})
+		if validate {
+			proposal.Guards = append(proposal.Guards, c.passesValidation(m.savings/2))
+		}
+		if !c.TryProposal(proposal) {
+			continue
+		}
+		for _, node := range proposal.Removes {
+			moves = append(moves, move{from: node})
+		}
+		return moves, true
+	}
+	return nil, false
 }
 
 // leavesHalfOfLimits guards that pods that arrive during the drains can still get new nodes.
 func leavesHalfOfLimits(p *model.Placement) model.Guard {
-	before := slices.Clone(p.Left)
+	before := slices.Clone(p.LimitsLeft)
 	return func(model.Outcome) bool {
-		for j, left := range p.Left {
+		for j, left := range p.LimitsLeft {
 			if left < min(before[j], before[j]/2) {
 				return false
 			}
@@ -85,85 +98,91 @@ func leavesHalfOfLimits(p *model.Placement) model.Guard {
 	}
 }
 
-// mergeable returns as many of the first machines as may be merged, and as the budgets drain in maxDrainRounds.
-func (c consolidation) mergeable(machines []model.Ranked, most int32) (sources []model.Ranked) {
-	left := c.movesLeft(most)
+// mergeable returns the first machines that may be merged, as far as the budgets can drain them in maxDrainRounds.
+func (c *consolidation) mergeable(machines []model.SortedNode, maxMoves int32) (candidates []model.SortedNode) {
+	left := c.groupMovesLeft(maxMoves)
 	taken := map[string]int{}
-	for _, h := range machines {
-		moves, limited := left[h.Machine.Group]
-		tooMany := len(sources)/maxDrainRounds >= int(most) || (limited && taken[h.Machine.Group]/maxDrainRounds >= int(moves))
-		if !tooMany && !h.Machine.NoMerge && !h.Prepaid && h.Toll < h.Cost/2 {
-			sources = append(sources, h)
-			taken[h.Machine.Group]++
+	for _, node := range machines {
+		group := node.Machine.Group
+		groupLimit, limited := left[group]
+		tooMany := len(candidates)/maxDrainRounds >= int(maxMoves) || (limited && taken[group]/maxDrainRounds >= int(groupLimit))
+		if !tooMany && !node.Machine.NoMerge && !node.Prepaid && c.disruptionCosts.of(node.Node) < node.Cost/2 {
+			candidates = append(candidates, node)
+			taken[group]++
 		}
 	}
-	return sources
+	return candidates
 }
 
-// repacked asks the linear program about the 2, 4, 8 and so on machines that waste most. It knows no rule by host name.
-func (c consolidation) repacked(most int32) (found []merger) {
-	plain := func(h *model.Host) bool {
-		return movable(h) && !h.Has(func(d *model.Demand) bool { return !c.Interchangeable(d) || c.TallyOf(d).Need != nil })
-	}
-	sources := c.mergeable(model.LeastUsed(c.Hosts, plain), most)
-	for size, last := 2, 1; size <= maxRepacked && last < len(sources); size *= 2 {
-		k := packers.ForMachines(c.Placement, sources[:min(size, len(sources))])
-		if len(k.Replaced) <= last || dependsOnLuck(c.Placement, k) {
+// mergesByRepacking solves the linear program for the 2, 4, 8 and so on least used machines. It leaves out machines with rules by host name, which
+// the linear program does not know.
+func (c *consolidation) mergesByRepacking(maxMoves int32) (found []mergeOption) {
+	isConstrained := func(need *model.Need) bool { return !c.FreelyPackable(need) || c.StateOf(need).Search != nil }
+	isPackable := func(node *model.Node) bool { return c.movable(node) && !node.HasNeed(isConstrained) }
+	candidates := c.mergeable(c.leastUsed(isPackable), maxMoves)
+	for size, last := 2, 1; size <= maxRepacked && last < len(candidates); size *= 2 {
+		pk := packers.ForMachines(c.Placement, candidates[:min(size, len(candidates))])
+		if len(pk.Replaced) <= last || isUnpredictable(c.Placement, pk) {
 			break
 		}
-		last = len(k.Replaced)
-		m := merger{p: c.Placement, replaced: k.Replaced, hosts: k.Solve()}
-		if m.hosts != nil && m.pays() {
+		last = len(pk.Replaced)
+		m := mergeOption{p: c.Placement, replaced: pk.Replaced, drafts: pk.Solve()}
+		if m.drafts != nil && m.savesEnough(c.disruptionCosts) {
 			found = append(found, m)
 		}
 	}
 	return found
 }
 
-// regrouped asks the search for a set of nodes about the machines that waste most, then about half of them, and so on. Without
-// always, it does so only for pods that the linear program packs badly.
-func (c consolidation) regrouped(most int32, always bool) (found []merger) {
+// mergesByRegrouping searches for a set of nodes that replaces the least used machines, then half of them, and so on. Unless always is true, it does
+// so only for pods that the linear program packs badly.
+func (c *consolidation) mergesByRegrouping(maxMoves int32, always bool) (found []mergeOption) {
 	p := c.Placement
-	used := func(h *model.Host) float64 { return (h.SharedWorth() + h.Toll) / h.Cost }
-	wasteful := func(h *model.Host) bool { return movable(h) && used(h) < 1 && !packers.StaysAsItIs(p, h) }
-	sources := c.mergeable(packers.InTurns(model.Rank(c.Hosts, wasteful, used, model.ByRank)), most)
+	used := func(node *model.Node) float64 { return (node.MinSharedCost() + c.disruptionCosts.of(node)) / node.Cost }
+	isCandidate := func(node *model.Node) bool {
+		return c.movable(node) && used(node) < 1 && !packers.MustNotBeReplaced(p, node)
+	}
+	leastUsed := model.SortNodes(c.Nodes, isCandidate, used, model.BySortKey)
+	candidates := c.mergeable(packers.InterleaveServices(leastUsed), maxMoves)
 	for size := maxRegrouped; ; {
-		set := packers.OneBatch(p, sources, size)
+		set := packers.FirstBatch(p, candidates, size)
 		if len(set) < 2 || (!always && !packers.NeedsRegrouping(p, set)) {
 			return found
 		}
-		paying, twins := regroup(p, set, &c.searches)
-		found = append(found, paying...)
-		sources = slices.DeleteFunc(sources, func(h model.Ranked) bool { return slices.Contains(twins, h.Host) })
+		merges, betterKept := c.regroup(set)
+		found = append(found, merges...)
+		candidates = slices.DeleteFunc(candidates, func(node model.SortedNode) bool { return slices.Contains(betterKept, node.Node) })
 		size = len(set) / 2
-		if len(twins) > 0 {
-			size = len(set) - len(twins)
+		if len(betterKept) > 0 {
+			size = len(set) - len(betterKept)
 		}
 	}
 }
 
-// regroup returns the merges of a set that pay, and the machines without which it may gain more.
-func regroup(p *model.Placement, set []*model.Host, known *packers.Searches) (paying []merger, twins []*model.Host) {
-	for _, drafts := range packers.RegroupMachines(p, set, model.TotalPods(set) <= maxRehearsed, known) {
-		m := merger{p: p, replaced: set, hosts: drafts, ruled: packers.HasRules(p, set)}
-		own := m.twins()
-		share := model.TotalCost(own) / model.TotalCost(drafts)
-		if share <= mostTwins && m.pays() {
-			paying = append(paying, m)
+// regroup returns the merges of a set of machines that save enough. It also returns the machines without which a merge may gain more.
+func (c *consolidation) regroup(set []*model.Node) (merges []mergeOption, betterKept []*model.Node) {
+	p := c.Placement
+	fewPods := model.TotalPods(set) <= maxValidatedPods
+	for _, drafts := range packers.RegroupMachines(p, set, fewPods, &c.searches) {
+		m := mergeOption{p: p, replaced: set, drafts: drafts, hasRules: packers.HasRules(p, set)}
+		likeForLike := m.likeForLike()
+		fraction := model.TotalCost(likeForLike) / model.TotalCost(drafts)
+		if fraction <= maxLikeForLike && m.savesEnough(c.disruptionCosts) {
+			merges = append(merges, m)
 		}
-		if share > fewTwins && twins == nil {
-			twins = own
+		if fraction > retryLikeForLike && betterKept == nil {
+			betterKept = likeForLike
 		}
 	}
-	return paying, twins
+	return merges, betterKept
 }
 
-// twins returns the machines that a new node of the same offering would replace, the most used first. Their pods would be evicted for little gain.
-func (m *merger) twins() (twins []*model.Host) {
-	for _, draft := range m.hosts {
-		for _, h := range slices.Backward(m.replaced) {
-			if h.At().OfferingName == draft.At().OfferingName && !slices.Contains(twins, h) {
-				twins = append(twins, h)
+// likeForLike returns the machines that a new node of the same offering would replace, the most used first. Their pods would be evicted for little gain.
+func (m *mergeOption) likeForLike() (twins []*model.Node) {
+	for _, draft := range m.drafts {
+		for _, node := range slices.Backward(m.replaced) {
+			if node.PoolName().OfferingName == draft.PoolName().OfferingName && !slices.Contains(twins, node) {
+				twins = append(twins, node)
 				break
 			}
 		}
@@ -171,51 +190,54 @@ func (m *merger) twins() (twins []*model.Host) {
 	return twins
 }
 
-// merger is a set of machines, and the cheaper new nodes that may replace them.
-type merger struct {
-	p               *model.Placement
-	replaced, hosts []*model.Host
-	// saving is per hour, after the tolls. gain also counts Cluster.NodeCost.
-	saving, gain float64
-	// ruled: the pods need many nodes even if they are few, so several small merges would save less than this one.
-	ruled bool
+// mergeOption is a set of machines, and the drafts of cheaper nodes that may replace them.
+type mergeOption struct {
+	p                *model.Placement
+	replaced, drafts []*model.Node
+	// savings is per hour, after the disruption costs. gain also counts Cluster.NodeCost.
+	savings, gain float64
+	// hasRules is true if the pods need many nodes even if they are few. Several small merges would then save less than this one.
+	hasRules bool
 }
 
-// launchesBeyond returns how many of the new nodes a smaller merge could spare from waiting for the drains.
-func (m merger) launchesBeyond(step int32) int {
-	if m.ruled {
+// launchesBeyond returns how many of the new nodes would wait idle for the drains, if a smaller merge could avoid that.
+func (m mergeOption) launchesBeyond(step int32) int {
+	if m.hasRules {
 		return 0
 	}
-	return max(0, len(m.hosts)-int(step))
+	return max(0, len(m.drafts)-int(step))
 }
 
-// dependsOnLuck reports whether the scheduler ignores the plan, the pods differ, and they are too many for a rehearsal.
-func dependsOnLuck(p *model.Placement, k *packers.Packing) bool {
-	return p.IgnoresPlans && k.Mixed() && model.TotalPods(k.Replaced) > maxRehearsed
+// isUnpredictable reports whether the scheduler ignores the plan, the pods differ, and they are too many for a validation.
+func isUnpredictable(p *model.Placement, pk *packers.Packing) bool {
+	return p.IgnoresPlans && pk.Mixed() && model.TotalPods(pk.Replaced) > maxValidatedPods
 }
 
-// pays reports whether the new nodes pay for the evictions, and sets the saving and the gain. It compares only the offerings' prices, without Cluster.NodeCost.
-func (m *merger) pays() bool {
-	var toll, least float64
-	for _, h := range m.replaced {
-		toll += h.Toll
-		least += leastShare(h) * (h.Cost - m.p.NodePrice)
+// savesEnough sets the savings and the gain, and reports whether the savings justify the evictions. That depends only on the offerings' prices,
+// without Cluster.NodeCost.
+func (m *mergeOption) savesEnough(costs disruptionCosts) bool {
+	var disruptionCost, required float64
+	for _, node := range m.replaced {
+		disruptionCost += costs.of(node)
+		required += minSavingsFraction(node) * (node.Cost - m.p.NodePrice)
 	}
+	roomValue := m.p.FreeRoomValue(model.AllGrowth, m.replaced...)
 	before := model.TotalCost(m.replaced) - m.p.NodePrice*float64(len(m.replaced))
-	after := costOfSuccessors(m.p, m.p.RoomWorth(model.AllLater, m.replaced...), m.hosts) - m.p.NodePrice*float64(len(m.hosts))
-	saving := before - after
-	m.saving = saving - toll
-	m.gain = m.saving + m.p.NodePrice*float64(len(m.replaced)-len(m.hosts))
-	return m.saving > 0 && saving >= least
+	after := costOfReplacements(m.p, roomValue, m.drafts) - m.p.NodePrice*float64(len(m.drafts))
+	saved := before - after
+	m.savings = saved - disruptionCost
+	m.gain = m.savings + m.p.NodePrice*float64(len(m.replaced)-len(m.drafts))
+	return m.savings > 0 && saved >= required
 }
 
-// revision moves the pods. A machine stays if a new node would be like it and get all of its pods: then it only gets the other pods of that node.
-func (m *merger) revision() model.Revision {
+// proposal returns the proposal that moves the pods. A machine stays if a new node would be like it, and would get all of its pods. The machine then
+// gets the other pods of that node.
+func (m *mergeOption) proposal() model.Proposal {
 	replaced := slices.Clone(m.replaced)
-	drafts := []*model.Host{}
-	stay := map[*model.Host]*model.Host{}
-	for _, draft := range m.hosts {
-		i := slices.IndexFunc(replaced, func(h *model.Host) bool { return m.becomes(h, draft) })
+	drafts := []*model.Node{}
+	stay := map[*model.Node]*model.Node{}
+	for _, draft := range m.drafts {
+		i := slices.IndexFunc(replaced, func(node *model.Node) bool { return m.canServeAs(node, draft) })
 		if i < 0 {
 			drafts = append(drafts, draft)
 			continue
@@ -223,20 +245,23 @@ func (m *merger) revision() model.Revision {
 		stay[replaced[i]] = draft
 		replaced = slices.Delete(replaced, i, i+1)
 	}
-	return model.Revision{Removes: replaced, Pack: func() bool {
-		for _, h := range m.replaced {
-			if draft := stay[h]; draft != nil {
-				m.p.Empty(h)
-				m.p.PlaceLoads(h, draft.Loads)
+	return model.Proposal{Removes: replaced, Pack: func() bool {
+		for _, node := range m.replaced {
+			if draft := stay[node]; draft != nil {
+				m.p.RemoveAllPods(node)
+				m.p.PlacePodCounts(node, draft.PodCounts)
 			}
 		}
-		m.p.Adopt(replaced, drafts)
+		m.p.ReplaceByDrafts(replaced, drafts)
 		return true
 	}}
 }
 
-// becomes reports whether a machine can take the place of a new node without losing a pod.
-func (m *merger) becomes(h, draft *model.Host) bool {
-	return h.At().OfferingName == draft.At().OfferingName && h.Pool != nil && h.Pool.Price <= draft.Pool.Price && m.p.Carries(h.Shape, draft) &&
-		!slices.ContainsFunc(h.Loads, func(l model.Load) bool { return l.Pods > draft.PodsOf(l.Demand) })
+// canServeAs reports whether a machine can take the place of a new node without losing a pod.
+func (m *mergeOption) canServeAs(node, draft *model.Node) bool {
+	if node.PoolName().OfferingName != draft.PoolName().OfferingName || node.Pool == nil || node.Pool.Price > draft.Pool.Price {
+		return false
+	}
+	losesPods := func(count model.PodCount) bool { return count.Pods > draft.PodsOf(count.Need) }
+	return m.p.AdmitsAllPodsOf(node.Shape, draft) && !slices.ContainsFunc(node.PodCounts, losesPods)
 }

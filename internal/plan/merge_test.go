@@ -12,13 +12,13 @@ import (
 // Three of the pods fit on a new node of six cores. The fourth needs a node like the one that it has.
 func TestAMergeKeepsAMachineThatEqualsANewNode(t *testing.T) {
 	offerings, c := clusterOf([]int64{3, 6}, slices.Repeat([]running{{3, "a", pods(cpuNeedOf(2, 1))}}, 4)...)
-	c.Review = &Review{Merge: true, EvictionPrice: new(0.0)}
+	c.Search = &SearchOptions{Merge: true, EvictionPrice: new(0.0)}
 	plan := Make(offerings, c)
 	if len(plan.Launches) != 1 || plan.Launches[0].Offering != "cpu-6" {
 		t.Fatalf("launches %v, want one of cpu-6", plan.Launches)
 	}
 	staying := 0
-	for id, a := range plan.Allotments {
+	for id, a := range plan.Assignments {
 		if a.Leaving == (len(a.Pods) > 0) {
 			t.Errorf("%s has the pods %v, and Leaving is %t", id, a.Pods, a.Leaving)
 		}
@@ -51,7 +51,7 @@ func smallMachines(services, replicas int, spread bool) (machines []running) {
 }
 
 func leaving(plan Plan) (n int) {
-	for _, a := range plan.Allotments {
+	for _, a := range plan.Assignments {
 		if a.Leaving {
 			n++
 		}
@@ -67,8 +67,8 @@ func TestWhichMachinesAreMerged(t *testing.T) {
 		// The most launches, and the range of the machines that leave.
 		launches, least, most int
 	}{
-		"all, if their pods have rules": {machines: ruled, change: func(c *Cluster) { c.Review.Step = 3 }, launches: 4, least: 48, most: 48},
-		"those of one step, if not":     {machines: smallMachines(20, 5, false), change: func(c *Cluster) { c.Review.Step = 3 }, launches: 3, least: 20, most: 42},
+		"all, if their pods have rules": {machines: ruled, change: func(c *Cluster) { c.Search.MaxReplacements = 3 }, launches: 4, least: 48, most: 48},
+		"those of one step, if not":     {machines: smallMachines(20, 5, false), change: func(c *Cluster) { c.Search.MaxReplacements = 3 }, launches: 3, least: 20, most: 42},
 		"as many as a budget drains in 16 rounds": {
 			machines: ruled, change: func(c *Cluster) { c.MaxMoves = 1 }, launches: 2, least: 12, most: 16,
 		},
@@ -96,7 +96,7 @@ func TestWhichMachinesAreMerged(t *testing.T) {
 			for i := range offerings {
 				offerings[i].Domains[0].Available = 1000
 			}
-			c.Review = &Review{Merge: true, EvictionPrice: new(0.0)}
+			c.Search = &SearchOptions{Merge: true, EvictionPrice: new(0.0)}
 			if test.change != nil {
 				test.change(c)
 			}
@@ -115,7 +115,7 @@ func TestTheSearchForMergesLeavesTimeToUseFreeRoom(t *testing.T) {
 		machines = append(machines, running{16, "a", pods(service(4*i%500, false), service((4*i+1)%500, false), service((4*i+2)%500, false))})
 	}
 	offerings, c := clusterOf([]int64{2, 4, 8, 16}, machines...)
-	c.Review = &Review{Merge: true, EvictionPrice: new(0.0)}
+	c.Search = &SearchOptions{Merge: true, EvictionPrice: new(0.0)}
 	if plan := Make(offerings, c); leaving(plan) < 500 || len(plan.Launches) > 10 {
 		t.Errorf("%d launches replace %d machines, want few for more than 500", len(plan.Launches), leaving(plan))
 	}

@@ -8,243 +8,273 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/drover-sh/drover/internal/base/maputil"
 	"github.com/drover-sh/drover/internal/plan/alternatives"
 	"github.com/drover-sh/drover/internal/plan/mathutil"
 	"github.com/drover-sh/drover/internal/plan/model"
 )
 
-// minExchange is the least part of a machine's cost that has to be saved if new machines replace it.
-const minExchange = 0.1
+// minReplacementSavings is the fraction of a machine's cost that has to be saved if new machines replace it.
+const minReplacementSavings = 0.1
 
-// leastSavingOf is how much moving the host's pods has to save per hour.
-func leastSavingOf(h *model.Host) float64 { return max(leastShare(h)*h.Cost, h.Toll) }
-
-func leastShare(h *model.Host) float64 {
-	if h.Spot() {
-		return alternatives.MinSpotExchange
+// minSavingsFraction returns the fraction of a machine's cost that moving its pods has to save.
+func minSavingsFraction(node *model.Node) float64 {
+	if node.Spot() {
+		return alternatives.MinSpotSavings
 	}
-	return minExchange
+	return minReplacementSavings
+}
+
+// move is the result of vacating one machine.
+type move struct {
+	from *model.Node
+	// savings is per hour. It is 0 for a machine of a merge, whose savings cannot be told apart.
+	savings float64
 }
 
 // mover moves all pods off machines.
 type mover struct {
 	*placer
-	// to are the hosts at the beginning, in the order in which they get pods.
-	to []model.Ranked
-	// free has at least their free room, so no host that stays may lose pods while the mover is used.
+	// busy has the nodes that must not get pods.
+	busy            model.NodeSet
+	disruptionCosts disruptionCosts
+	// destinations has the nodes that existed when the mover was created, in the order in which they get pods.
+	destinations []model.SortedNode
+	// free has at least their free room. So no node that stays may lose pods while the mover is used.
 	free model.RoomTree
-	// visited are the indexes of hosts that the last move has examined. Their entries in free are set when the next move begins,
-	// so a move may be undone only until then.
+	// visited has the indexes of the nodes that the last move has examined. Their entries in free are updated when the next move begins, so a move
+	// may be undone only until then.
 	visited []int
-	// firstRoom has, by Demand.Index, an index in to before which no host has the resources for a pod. Only moves without launches use it.
+	// firstRoom has, by Need.Index, an index in destinations before which no node has the resources for a pod. Only moves without launches use it.
 	firstRoom []int
 }
 
-func newMover(p *placer) *mover {
-	m := &mover{placer: p, to: model.FullestFirst(p.Hosts, model.EveryHost), free: model.NewRoomTree(len(p.Hosts), len(p.Space.Names)),
-		firstRoom: make([]int, len(p.Demands))}
-	for i, h := range m.to {
-		m.free.Set(i, h.Host)
+func newMover(p *placer, busy model.NodeSet, costs disruptionCosts) *mover {
+	m := &mover{
+		placer:          p,
+		busy:            busy,
+		disruptionCosts: costs,
+		destinations:    model.FullestFirst(p.Nodes, model.AnyNode),
+		free:            model.NewRoomTree(len(p.Nodes), len(p.Space.Names)),
+		firstRoom:       make([]int, len(p.Needs)),
+	}
+	for i, node := range m.destinations {
+		m.free.Set(i, node.Node)
 	}
 	return m
 }
 
-// vacate moves all pods off a host, marks it as leaving, and reports whether it has. It does nothing if the pods do not fit on others in
-// the domains that they may use, if that saves too little, or if a guard refuses it. If launch is set, it also adds nodes for them.
-func (m *mover) vacate(from *model.Host, launch bool, guards ...model.Guard) bool {
+// minSavingsOf returns how much moving the machine's pods has to save per hour.
+func (m *mover) minSavingsOf(from *model.Node) float64 {
+	return max(minSavingsFraction(from)*from.Cost, m.disruptionCosts.of(from))
+}
+
+// vacate moves all pods off a machine, and marks it as leaving. If launch is true, it may add nodes for them. It changes nothing and returns false if
+// the pods do not fit on other nodes, if that saves too little, or if a guard refuses it.
+func (m *mover) vacate(from *model.Node, launch bool, guards ...model.Guard) (move, bool) {
 	for _, i := range m.visited {
-		m.free.Set(i, m.to[i].Host)
+		m.free.Set(i, m.destinations[i].Node)
 	}
 	m.visited = m.visited[:0]
-	if !m.Spend(len(from.Loads)) {
-		return false
+	if !m.Spend(len(from.PodCounts)) {
+		return move{}, false
 	}
-	if !launch && from.Has(func(d *model.Demand) bool { return !m.hasResourcesFor(d, from) }) {
-		from.SortLoadsAsAfterFailedMove()
-		return false
+	if !launch && from.HasNeed(func(need *model.Need) bool { return !m.hasResourcesFor(need, from) }) {
+		from.SortPodCountsAsAfterFailedMove()
+		return move{}, false
 	}
-	loads := slices.Clone(from.Loads)
-	slices.SortFunc(loads, model.ByDemand)
-	always := []model.Guard{alternatives.KeepsSpotApart(m.Placement, from, loads), m.KeepsWidths(loads), m.KeepsServices, alternatives.KeepsSaving(m.Placement, from)}
-	return m.Improve(model.Revision{
-		Removes: []*model.Host{from},
-		Pack:    func() bool { return m.moveAll(from, loads, launch) },
-		Better:  m.pays(from, m.PriceFor(from.Cost, from.Shape, loads...)),
+	counts := slices.Clone(from.PodCounts)
+	slices.SortFunc(counts, model.ByNeed)
+	always := []model.Guard{
+		alternatives.KeepsSpotApart(m.Placement, from, counts), m.KeepsSpreads(counts), m.KeepsServices,
+		alternatives.KeepsSavings(m.Placement, from),
+	}
+	return m.tryMove(from, m.PriceFor(from.Cost, from.Shape, counts...), model.Proposal{
+		Removes: []*model.Node{from},
+		Pack:    func() bool { return m.moveAll(from, counts, launch) },
 		Guards:  append(always, guards...),
 	})
 }
 
-// hasResourcesFor reports whether any host but from has the resources for a pod of d. In a full cluster, that ends most moves before they
-// begin. Free room only shrinks between the moves, so each call goes on where the last one has found some.
-func (m *mover) hasResourcesFor(d *model.Demand, from *model.Host) bool {
-	fits := func(h *model.Host) bool { return !h.Reclaiming() && model.FitCount(h.Free, d) > 0 }
+// hasResourcesFor reports whether any node other than from has the resources for a pod of the need. In a full cluster, this test ends most moves
+// before they begin. Free room only shrinks between moves, so each call continues where the last one has found room.
+func (m *mover) hasResourcesFor(need *model.Need, from *model.Node) bool {
+	fits := func(node *model.Node) bool { return !node.Reclaiming() && model.FitCount(node.Free, need) > 0 }
 	next := func(start int) int {
 		i := start
-		for i < len(m.to) && !fits(m.to[i].Host) {
-			i = m.free.Next(i+1, d.Request)
+		for i < len(m.destinations) && !fits(m.destinations[i].Node) {
+			i = m.free.Next(i+1, need.Request)
 		}
 		return i
 	}
-	i := next(m.firstRoom[d.Index])
-	m.firstRoom[d.Index] = i
-	if i < len(m.to) && m.to[i].Host == from {
+	i := next(m.firstRoom[need.Index])
+	m.firstRoom[need.Index] = i
+	if i < len(m.destinations) && m.destinations[i].Node == from {
 		i = next(i + 1)
 	}
-	return i < len(m.to) || slices.ContainsFunc(m.Static, fits)
+	return i < len(m.destinations) || slices.ContainsFunc(m.Static, fits)
 }
 
-// supposeVacated calls look after the pods of the sources have moved to free room as far as possible, and then undoes it all. They do not get
-// the room for the pods of the earlier machines.
-func (p *placer) supposeVacated(earlier []*model.Host, sources []model.Ranked, look func()) {
-	p.Suppose(func() {
-		for _, h := range earlier {
-			model.Assign(p.Placement, &h.Leaving, true)
+// dryRunVacating moves the pods of the candidates to free room as far as possible, calls look, and then undoes all moves. It first sets room aside
+// for the pods of the earlier machines.
+func (c *consolidation) dryRunVacating(earlier []*model.Node, candidates []model.SortedNode, costs disruptionCosts, look func()) {
+	c.DryRun(func() {
+		for _, node := range earlier {
+			model.Assign(c.Placement, &node.Leaving, true)
 		}
-		m := newMover(p)
-		for _, h := range earlier {
-			m.setRoomAside(h)
+		m := newMover(c.placer, c.busy, costs)
+		for _, node := range earlier {
+			m.setRoomAside(node)
 		}
-		for _, h := range sources {
-			m.vacate(h.Host, false)
+		for _, node := range candidates {
+			m.vacate(node.Node, false)
 		}
 		look()
 	})
 }
 
-// setRoomAside takes the resources of a host's pods from the hosts that would get one of them. It is an estimate that takes far less time than
-// a move: it divides pods, and ignores the rules between them.
-func (m *mover) setRoomAside(from *model.Host) {
-	d := slices.MinFunc(from.Loads, model.ByDemand).Demand
+// setRoomAside subtracts the resources of a node's pods from the nodes that would get one of them. It is an estimate that takes far less time than a
+// move: it divides pods, and ignores the rules between them.
+func (m *mover) setRoomAside(from *model.Node) {
+	need := slices.MinFunc(from.PodCounts, model.ByNeed).Need
 	needed := make(model.Vector, len(from.Free))
-	for _, l := range from.Loads {
-		model.Take(needed, l.Demand, -l.Pods)
+	for _, count := range from.PodCounts {
+		model.Take(needed, count.Need, -count.Pods)
 	}
 	left := 1.0
-	for i := m.free.Next(0, d.Request); i < len(m.to) && left > 0; i = m.free.Next(i+1, d.Request) {
-		h := m.to[i].Host
-		if takesPodsOf(h, from, d) && h.Shape.AcceptsPods(d) {
-			part := min(left, needed.PartWithin(h.Free))
-			m.SetAside(h, part, needed)
-			m.free.Set(i, h)
+	for i := m.free.Next(0, need.Request); i < len(m.destinations) && left > 0; i = m.free.Next(i+1, need.Request) {
+		node := m.destinations[i].Node
+		if m.isUsefulTarget(node, from, need) && node.Shape.AcceptsPods(need) {
+			part := min(left, needed.PartWithin(node.Free))
+			m.SetAside(node, part, needed)
+			m.free.Set(i, node)
 			left -= part
 		}
 	}
 }
 
-// moveAll moves the loads off a host, and reports whether all pods have a place. It gives up when the new nodes cost too much for a saving.
-func (m *mover) moveAll(from *model.Host, loads []model.Load, launch bool) bool {
-	for _, l := range loads {
-		m.Place(from, l.Demand, -l.Pods)
+// moveAll moves the pods off a machine, and reports whether all of them have a place. It gives up as soon as the new nodes cost too much.
+func (m *mover) moveAll(from *model.Node, counts []model.PodCount, launch bool) bool {
+	for _, count := range counts {
+		m.Place(from, count.Need, -count.Pods)
 	}
-	before := len(m.Hosts)
-	placed := m.moveReplicas(from, loads)
-	for _, l := range loads {
-		l.Pods -= placed[l.Demand]
-		move := m.move
-		if l.Demand.SpreadHard() {
-			move = m.moveSpread
+	firstNew := len(m.Nodes)
+	placed := m.moveReplicas(from, counts)
+	for _, count := range counts {
+		count.Pods -= placed[count.Need]
+		place := m.movePods
+		if count.Need.HasHardSpread() {
+			place = m.moveSpread
 		}
-		if l.Demand.Unit.SameHost || move(from, l, launch) > 0 {
+		if count.Need.Unit.SameNode || place(from, count, launch) > 0 {
 			return false
 		}
-		if launched := m.Hosts[before:]; from.Cost-model.TotalCost(launched) < leastSavingOf(from) {
+		if from.Cost-model.TotalCost(m.Nodes[firstNew:]) < m.minSavingsOf(from) {
 			return false
 		}
 	}
-	return !launch || m.launchForReplicas(from, m.Hosts[before:])
+	return !launch || m.launchForReplicas(from, m.Nodes[firstNew:])
 }
 
-// pays returns the test of whether a move saves enough of the host's cost before. It sets the host's Saving.
-func (m *mover) pays(from *model.Host, before float64) func(model.Outcome) bool {
-	room := m.RoomWorth(model.AllLater, from)
-	return func(o model.Outcome) bool {
-		after := model.TotalCost(o.Reused()) + costOfSuccessors(m.Placement, room, o.Launched())
-		model.Assign(m.Placement, &from.Saving, before-after)
-		return from.Saving >= leastSavingOf(from)
+// tryMove applies a proposal that vacates a machine, if it saves enough of costBefore.
+func (m *mover) tryMove(from *model.Node, costBefore float64, proposal model.Proposal) (move, bool) {
+	roomValue := m.FreeRoomValue(model.AllGrowth, from)
+	result := move{from: from}
+	proposal.Better = func(o model.Outcome) bool {
+		costAfter := model.TotalCost(o.ReusedNodes()) + costOfReplacements(m.Placement, roomValue, o.LaunchedNodes())
+		result.savings = costBefore - costAfter
+		return result.savings >= m.minSavingsOf(from)
 	}
+	ok := m.TryProposal(proposal)
+	return result, ok
 }
 
-// vacateWithSpareNodes is vacate with launches, and with n more nodes like the cheapest of them that has several pods. Each gets one pod.
-func (m *mover) vacateWithSpareNodes(from *model.Host, n int, guards ...model.Guard) bool {
-	before := len(m.Hosts)
+// vacateWithSpareNodes is like vacate with launches, but adds spare further nodes. Each is like the cheapest new node with several pods, and takes
+// one of its pods.
+func (m *mover) vacateWithSpareNodes(from *model.Node, spare int, guards ...model.Guard) (move, bool) {
+	firstNew := len(m.Nodes)
+	cannotSplit := func(node *model.Node) bool { return node.Pods < 2 || m.LaunchableNodes(node.Pool) == 0 }
 	pack := func() bool {
-		if !m.vacate(from, true) {
+		if _, ok := m.vacate(from, true); !ok {
 			return false
 		}
-		for range n {
-			shared := slices.DeleteFunc(slices.Clone(m.Hosts[before:]), func(h *model.Host) bool { return h.Pods < 2 || m.Launchable(h.Pool) == 0 })
-			if len(shared) == 0 {
+		for range spare {
+			splittable := slices.DeleteFunc(slices.Clone(m.Nodes[firstNew:]), cannotSplit)
+			if len(splittable) == 0 {
 				return false
 			}
-			h := slices.MinFunc(shared, func(a, b *model.Host) int { return cmp.Compare(a.Cost, b.Cost) })
-			d := h.Loads[0].Demand
-			m.Place(h, d, -1)
-			m.Place(m.Add(h.Pool), d, 1)
+			cheapest := slices.MinFunc(splittable, func(a, b *model.Node) int { return cmp.Compare(a.Cost, b.Cost) })
+			need := cheapest.PodCounts[0].Need
+			m.Place(cheapest, need, -1)
+			m.Place(m.AddNode(cheapest.Pool), need, 1)
 		}
 		return true
 	}
-	guards = append([]model.Guard{alternatives.KeepsSaving(m.Placement, from)}, guards...)
-	return m.Improve(model.Revision{Pack: pack, Better: m.pays(from, from.Cost), Guards: guards})
+	guards = append([]model.Guard{alternatives.KeepsSavings(m.Placement, from)}, guards...)
+	return m.tryMove(from, from.Cost, model.Proposal{Pack: pack, Guards: guards})
 }
 
-// move places a load that has left a host. It returns how many pods have no place.
-func (m *mover) move(from *model.Host, l model.Load, launch bool) (rest int32) {
-	w := l.Demand.DomainsOf(from)
-	if zone := from.ZoneName(); l.Demand.SpreadRules.Zones && m.TallyOf(l.Demand).Counts[corev1.LabelTopologyZone][zone] == 0 {
-		w = w.With(corev1.LabelTopologyZone, zone) // the scheduler prefers the zone for all of them
+// movePods places pods that have left a node. It returns how many of them have no place.
+func (m *mover) movePods(from *model.Node, count model.PodCount, launch bool) (rest int32) {
+	filter := count.Need.DomainsOf(from)
+	zone := from.ZoneName()
+	if count.Need.SpreadRules.Zones && m.StateOf(count.Need).Counts[corev1.LabelTopologyZone][zone] == 0 {
+		filter = filter.With(corev1.LabelTopologyZone, zone) // the scheduler prefers the zone for all of them
 	}
-	w.Tier = from.Tier
-	rest = m.moveToFreeRoom(from, l, w)
+	filter.Tier = from.Tier
+	rest = m.moveToFreeRoom(from, count, filter)
 	if rest > 0 && launch && m.Effort > 0 {
-		rest -= m.launch(l.Demand, rest, w)
+		rest -= m.launch(count.Need, rest, filter)
 	}
 	return rest
 }
 
-// moveSpread is move for pods with hard spread constraints. A drained node counts for these until it is gone, unless they honor taints.
-func (m *mover) moveSpread(from *model.Host, l model.Load, launch bool) (rest int32) {
-	if !m.Spend(1 + m.CountHosts(l.Demand)) {
-		return l.Pods
+// moveSpread is like movePods, for pods with hard spread constraints. A drained node counts for these constraints until it is gone, unless they honor taints.
+func (m *mover) moveSpread(from *model.Node, count model.PodCount, launch bool) (rest int32) {
+	if !m.Spend(1 + m.CountNodes(count.Need)) {
+		return count.Pods
 	}
-	w := l.Demand.DomainsOf(from)
-	w.Tier = from.Tier
-	k := newDealer(m.placer, l.Demand, w, func(h *model.Host) bool { return takesPodsOf(h, from, l.Demand) })
-	k.offerHosts(m.staticTargets(from, l.Demand))
-	counted := k.byHost != nil && !k.byHost.HonorTaints
-	if counted && k.byHost.Self && !launch {
-		return l.Pods - k.dealAsDrained(from, l.Pods)
+	filter := count.Need.DomainsOf(from)
+	filter.Tier = from.Tier
+	sp := newSpreadPlacer(m.placer, count.Need, filter, func(node *model.Node) bool { return m.isUsefulTarget(node, from, count.Need) })
+	sp.addStaticNodes(m.staticTargets(from, count.Need))
+	counted := sp.byHostname != nil && !sp.byHostname.HonorTaints
+	if counted && sp.byHostname.MatchesSelf && !launch {
+		return count.Pods - sp.distributeAsDrained(from, count.Pods)
 	}
 	if counted {
-		k.byHost.AddHost(from)
+		sp.byHostname.AddNode(from)
 	}
-	// With more pods than the skew by host name, one node would become several. exchange is cheaper.
-	if launch && (k.byHost == nil || l.Pods <= k.byHost.MaxSkew || m.blocksExchange(l)) {
-		k.offerPools(l.Pods, false)
+	// If the pods exceed the skew by host name, one node would be replaced by several. replaceByOne is cheaper then.
+	if launch && (sp.byHostname == nil || count.Pods <= sp.byHostname.MaxSkew || m.blocksReplacement(count)) {
+		sp.addPools(count.Pods, false)
 	}
-	before := m.TallyOf(l.Demand).Placed
-	k.deal(l.Pods)
-	k.launch()
-	return l.Pods - (m.TallyOf(l.Demand).Placed - before)
+	before := m.StateOf(count.Need).Placed
+	sp.distribute(count.Pods)
+	sp.launch()
+	return count.Pods - (m.StateOf(count.Need).Placed - before)
 }
 
-// takesPodsOf reports whether moving pods to the host can save anything. An empty host would be reclaimed, so it has to be cheaper.
-// Pods do not move to a node of a lower rank, to a new node of a lower tier, or from a prepaid node to one that is billed.
-func takesPodsOf(h *model.Host, from *model.Host, d *model.Demand) bool {
-	if (h.Added() && h.Tier < from.Tier) || (from.Prepaid && !h.Prepaid) {
+// isUsefulTarget reports whether moving the need's pods from a machine to the node can save anything. Pods do not move to a node of a lower rank, to
+// a new node of a lower tier, or from a prepaid node to a billed one.
+func (m *mover) isUsefulTarget(node, from *model.Node, need *model.Need) bool {
+	if (node.IsNew() && node.Tier < from.Tier) || (from.Prepaid && !node.Prepaid) {
 		return false
 	}
-	return !h.Reclaiming() && !h.Busy && (h.Pods > 0 || h.Cost < from.Cost) && keepsRank(h, from, d)
+	// An empty node would otherwise be reclaimed, so it has to be cheaper.
+	saves := node.Pods > 0 || node.Cost < from.Cost
+	return saves && !node.Reclaiming() && !m.busy.Has(node) && keepsRank(node, from, need)
 }
 
-// moveToFreeRoom places the load on hosts within w, the static ones first. It returns how many pods have no room.
-func (m *mover) moveToFreeRoom(from *model.Host, l model.Load, w model.Where) (rest int32) {
-	rest = l.Pods
+// moveToFreeRoom places the pods on nodes within the filter, the static ones first. It returns how many pods have no room.
+func (m *mover) moveToFreeRoom(from *model.Node, count model.PodCount, filter model.NodeFilter) (rest int32) {
+	rest = count.Pods
 	if rest == 0 {
 		return 0
 	}
-	for h := range m.targets(from, l.Demand) {
-		if n := min(rest, m.Room(h, l.Demand, model.ForNewPods)); n > 0 && w.Allows(h.Shape) {
-			m.Place(h, l.Demand, n)
+	for node := range m.targets(from, count.Need) {
+		if n := min(rest, m.PodsThatFit(node, count.Need, model.ForNewPods)); n > 0 && filter.Allows(node.Shape) {
+			m.Place(node, count.Need, n)
 			rest -= n
 		}
 		if rest == 0 {
@@ -254,112 +284,130 @@ func (m *mover) moveToFreeRoom(from *model.Host, l model.Load, w model.Where) (r
 	return rest
 }
 
-// targets returns the hosts that may get pods of d from a host, the static ones first, while the effort lasts.
-func (m *mover) targets(from *model.Host, d *model.Demand) iter.Seq[*model.Host] {
-	return func(yield func(*model.Host) bool) {
-		for _, h := range m.staticTargets(from, d) {
-			if !m.Spend(1) || !yield(h) {
+// targets returns the nodes that may get pods of the need from a node, the static ones first. It ends early when the effort is spent.
+func (m *mover) targets(from *model.Node, need *model.Need) iter.Seq[*model.Node] {
+	return func(yield func(*model.Node) bool) {
+		for _, node := range m.staticTargets(from, need) {
+			if !m.Spend(1) || !yield(node) {
 				return
 			}
 		}
 		for i := 0; ; i++ {
-			if i < len(m.to) {
-				i = m.free.Next(i, d.Request)
+			if i < len(m.destinations) {
+				i = m.free.Next(i, need.Request)
 			}
-			if i == len(m.Hosts) || !m.Spend(1) {
+			if i == len(m.Nodes) || !m.Spend(1) {
 				return
 			}
-			h := m.Hosts[i]
-			if i < len(m.to) { // the remaining hosts were added later
-				h = m.to[i].Host
+			node := m.Nodes[i]
+			if i < len(m.destinations) { // the remaining nodes were added later
+				node = m.destinations[i].Node
 				m.visited = append(m.visited, i)
 			}
-			if takesPodsOf(h, from, d) && !yield(h) {
+			if m.isUsefulTarget(node, from, need) && !yield(node) {
 				return
 			}
 		}
 	}
 }
 
-// exchange moves all pods of a host to one cheaper new node, if there is one, and marks it as leaving. This does not change
-// how evenly pods are spread over nodes.
-func (m *mover) exchange(from *model.Host, guards ...model.Guard) bool {
-	if !m.Spend(len(from.Loads)) || slices.ContainsFunc(from.Loads, m.blocksExchange) {
-		return false
+// replaceByOne moves all pods of a machine to one cheaper new node, if there is one, and marks the machine as leaving. This does not change how
+// evenly pods are spread over nodes.
+func (m *mover) replaceByOne(from *model.Node, guards ...model.Guard) (move, bool) {
+	if !m.Spend(len(from.PodCounts)) || slices.ContainsFunc(from.PodCounts, m.blocksReplacement) {
+		return move{}, false
 	}
-	if from.Has((*model.Demand).JoinsByHost) { // the pods that they need may have left
+	if from.HasNeed((*model.Need).HasHostnameAffinity) { // the pods that they need may have left
 		guards = append([]model.Guard{m.KeepsRulesBetweenPods()}, guards...)
 	}
-	guards = append([]model.Guard{m.KeepsServices, alternatives.KeepsSaving(m.Placement, from)}, guards...)
-	limit := from.Cost - leastSavingOf(from)
+	guards = append([]model.Guard{m.KeepsServices, alternatives.KeepsSavings(m.Placement, from)}, guards...)
+	limit := from.Cost - m.minSavingsOf(from)
 	pack := func() bool {
-		pl := cheaperPool(m.Placement, from, limit)
-		if pl != nil {
-			m.PlaceLoads(m.Add(pl), m.Empty(from))
+		pool := cheaperPool(m.Placement, from, limit)
+		if pool != nil {
+			m.PlacePodCounts(m.AddNode(pool), m.RemoveAllPods(from))
 		}
-		return pl != nil
+		return pool != nil
 	}
-	return m.Improve(model.Revision{Removes: []*model.Host{from}, Pack: pack, Better: m.pays(from, from.Cost), Guards: guards})
+	return m.tryMove(from, from.Cost, model.Proposal{Removes: []*model.Node{from}, Pack: pack, Guards: guards})
 }
 
-// blocksExchange reports whether a hard spread by host name keeps the pods from moving to one node. They move one by one, and only the last one
-// may wait until the old node is gone. Before that, the new node has all but one, and the old node one.
-func (m *mover) blocksExchange(l model.Load) bool {
-	if l.Demand.HostSpread == nil {
+// blocksReplacement reports whether a hard spread by host name keeps the pods from moving to one node. They move one by one, and only the last one
+// may wait until the old node is gone. Before that, the new node has all pods but one, and the old node has one.
+func (m *mover) blocksReplacement(count model.PodCount) bool {
+	if count.Need.HostnameSpread == nil {
 		return false
 	}
-	m.Spend(1 + m.CountHosts(l.Demand))
-	return slices.ContainsFunc(m.NewSkews(l.Demand), func(k *model.Skew) bool {
-		return k.Key == model.HostnameKey && (l.Pods-k.Least() > k.MaxSkew || (!k.HonorTaints && l.Pods-2 > k.MaxSkew))
-	})
-}
-
-// cheaperPool returns the pool with the cheapest nodes that can run the pods of h in the same domains; nil if none costs
-// less than h and at most limit.
-func cheaperPool(p *model.Placement, h *model.Host, limit float64) *model.Pool {
-	if pl := cheapestPool(p, h, limit); pl != nil && p.QuoteFor(pl.Cost, pl.Shape, h.Loads...).Compare(p.QuoteFor(h.Cost, h.Shape, h.Loads...)) < 0 {
-		return pl
+	m.Spend(1 + m.CountNodes(count.Need))
+	isViolated := func(skew *model.Skew) bool {
+		if skew.Key != model.HostnameKey {
+			return false
+		}
+		afterMove := count.Pods-skew.FewestPods() > skew.MaxSkew
+		beforeLastPod := !skew.HonorTaints && count.Pods-2 > skew.MaxSkew
+		return afterMove || beforeLastPod
 	}
-	return nil
+	return slices.ContainsFunc(m.NewSkews(count.Need), isViolated)
 }
 
-// cheapestPool is cheaperPool, whatever h costs. It returns the highest ranks and tier. The tier is at least that of h.
-// For a machine, both are at least what all its pods would get now.
-func cheapestPool(p *model.Placement, h *model.Host, limit float64) (best *model.Pool) {
-	var least model.Quote
-	var shortfall int64
-	leastRanks := map[*model.Demand]int{}
+// cheaperPool returns the pool with the cheapest nodes that can run the node's pods in the same domains. It returns nil if no pool costs less than
+// the node, and at most limit.
+func cheaperPool(p *model.Placement, node *model.Node, limit float64) *model.Pool {
+	pool := cheapestPool(p, node, limit)
+	if pool == nil {
+		return nil
+	}
+	current := p.QuoteFor(node.Cost, node.Shape, node.PodCounts...)
+	if p.QuoteFor(pool.Cost, pool.Shape, node.PodCounts...).Compare(current) >= 0 {
+		return nil
+	}
+	return pool
+}
+
+// cheapestPool is like cheaperPool, but the pool may cost more than the node. The highest ranks and the highest tier come before the price.
+func cheapestPool(p *model.Placement, node *model.Node, limit float64) (best *model.Pool) {
+	var bestQuote model.Quote
+	var bestDeficit int64
 	priority := int32(math.MinInt32)
-	for _, l := range h.Loads {
-		priority = max(priority, l.Demand.Profile.Priority)
+	for _, count := range node.PodCounts {
+		priority = max(priority, count.Need.Profile.Priority)
 	}
-	tier := h.Tier
-	needed := h.Needed()
-	if !h.Added() {
-		tier = p.Tiers - 1
-		for _, l := range h.Loads {
-			tier = min(tier, p.TierFor(h, l))
-			if l.Demand.Ranked() {
-				leastRanks[l.Demand] = l.Demand.RankIn(p.MatchFor(h, l))
-			}
-		}
-	}
-	for pl := range p.LaunchablePools(h.Loads...) {
-		if pl.Cost > limit || pl.Tier < tier || !needed.Within(pl.Shape.Capacity) || !pl.Open(priority) {
+	minTier, minRanks := minTierAndRanks(p, node)
+	required := node.RequiredRoom()
+	for pool := range p.LaunchablePools(node.PodCounts...) {
+		if pool.Cost > limit || pool.Tier < minTier || !required.Within(pool.Shape.Capacity) || !pool.AllowsPriority(priority) {
 			continue
 		}
-		quote := p.QuoteFor(pl.Cost, pl.Shape, h.Loads...)
-		short := model.Shortfall(pl, h.Loads...)
-		if best != nil && cmp.Or(cmp.Compare(short, shortfall), best.Tier-pl.Tier, quote.Compare(least),
-			mathutil.TrueFirst(pl.Zone == h.Zone, best.Zone == h.Zone)) >= 0 {
-			continue
-		}
-		tooLow := func(d *model.Demand) bool { return d.Ranked() && pl.Shape.Rank(d) < leastRanks[d] }
-		if !h.Has(tooLow) && p.Carries(pl.Shape, h) && p.ExpectsAll(pl, h) {
-			best = pl
-			least = quote
-			shortfall = short
+		quote := p.QuoteFor(pool.Cost, pool.Shape, node.PodCounts...)
+		deficit := model.RankDeficit(pool, node.PodCounts...)
+		isBetter := best == nil || cmp.Or(
+			cmp.Compare(deficit, bestDeficit),
+			best.Tier-pool.Tier,
+			quote.Compare(bestQuote),
+			mathutil.TrueFirst(pool.Zone == node.Zone, best.Zone == node.Zone),
+		) < 0
+		ranksTooLow := func(need *model.Need) bool { return need.HasRanks() && pool.Shape.Rank(need) < minRanks[need] }
+		if isBetter && !node.HasNeed(ranksTooLow) && p.AdmitsAllPodsOf(pool.Shape, node) && p.BackoffsAllow(pool, node) {
+			best = pool
+			bestQuote = quote
+			bestDeficit = deficit
 		}
 	}
 	return best
+}
+
+// minTierAndRanks returns the lowest tier and ranks of a node that replaces this one. For a new node, that is its own tier. The replacement of a
+// machine has to be as good as what its pods would get if they were pending now.
+func minTierAndRanks(p *model.Placement, node *model.Node) (tier int, ranks map[*model.Need]int) {
+	if node.IsNew() {
+		return node.Tier, nil
+	}
+	tier = p.Tiers - 1
+	for _, count := range node.PodCounts {
+		tier = min(tier, p.TierFor(node, count))
+		if need := count.Need; need.HasRanks() {
+			maputil.Put(&ranks, need, need.RankIn(p.MatchFor(node, count)))
+		}
+	}
+	return tier, ranks
 }

@@ -20,35 +20,40 @@ func moverOf(further ...int32) *mover {
 			pods[c.Needs[j].ID] = count
 			c.Needs[j].Count += count
 		}
-		c.Machines = append(c.Machines, Machine{ID: fmt.Sprint(i), Offering: "c8", Domain: "a", State: MachineActive, Allotment: Allotment{Pods: pods}})
+		c.Machines = append(c.Machines, Machine{ID: fmt.Sprint(i), Offering: "c8", Domain: "a", State: MachineActive, Assignment: Assignment{Pods: pods}})
 	}
 	p := plannerFor(offerings, c)
 	p.keepLastPlan()
-	return newMover(p.placer)
+	return newMover(p.placer, model.NodeSet{}, nil)
+}
+
+func vacates(m *mover, from *model.Node, launch bool) bool {
+	_, ok := m.vacate(from, launch)
+	return ok
 }
 
 func TestRoomThatEarlierMovesHaveTakenDoesNotCount(t *testing.T) {
 	m := moverOf(0, 0, 0)
-	large := m.Demands[0]
-	if !m.hasResourcesFor(large, m.Hosts[0]) || !m.vacate(m.Hosts[0], false) {
+	large := m.Needs[0]
+	if !m.hasResourcesFor(large, m.Nodes[0]) || !vacates(m, m.Nodes[0], false) {
 		t.Fatal("the pods of the first machine have not moved")
 	}
-	if m.hasResourcesFor(large, m.Hosts[2]) {
+	if m.hasResourcesFor(large, m.Nodes[2]) {
 		t.Error("the third machine has found room, but only it has any")
 	}
-	if !m.hasResourcesFor(large, m.Hosts[1]) {
+	if !m.hasResourcesFor(large, m.Nodes[1]) {
 		t.Error("the second machine has not found the room of the third")
 	}
 }
 
-func TestASkippedMoveLeavesTheSameOrderOfLoadsAsAFailedOne(t *testing.T) {
+func TestASkippedMoveLeavesTheSameOrderOfPodCountsAsAFailedOne(t *testing.T) {
 	m := moverOf(1, 1)
-	skipped := m.Hosts[0]
-	tried := m.Hosts[1]
-	if m.hasResourcesFor(m.Demands[0], skipped) || m.vacate(skipped, false) || m.vacate(tried, true) {
+	skipped := m.Nodes[0]
+	tried := m.Nodes[1]
+	if m.hasResourcesFor(m.Needs[0], skipped) || vacates(m, skipped, false) || vacates(m, tried, true) {
 		t.Fatal("a machine has room for the largest pod, or was vacated")
 	}
-	if !slices.EqualFunc(skipped.Loads, tried.Loads, func(a, b model.Load) bool { return a.Demand == b.Demand }) {
+	if !slices.EqualFunc(skipped.PodCounts, tried.PodCounts, func(a, b model.PodCount) bool { return a.Need == b.Need }) {
 		t.Error("the loads of the two machines have different orders")
 	}
 }

@@ -65,14 +65,14 @@ func TestTheSearchForACheaperPlanIsBounded(t *testing.T) {
 	}
 	p := plannerFor(offerings, c)
 	p.Effort = 1000
-	p.serve()
+	p.placeUnits()
 	p.packNewNodes()
 	if p.Effort > 0 || p.Effort < -10_000_000 {
 		t.Errorf("effort left: %d, want it spent and not exceeded by far", p.Effort)
 	}
-	for _, d := range p.Demands {
-		if p.Missing(d) > 0 {
-			t.Fatalf("%d pods of need %s have no place", p.Missing(d), d.ID)
+	for _, need := range p.Needs {
+		if p.Unplaced(need) > 0 {
+			t.Fatalf("%d pods of need %s have no place", p.Unplaced(need), need.ID)
 		}
 	}
 }

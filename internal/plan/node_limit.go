@@ -8,132 +8,139 @@ import (
 	"github.com/drover-sh/drover/internal/plan/packers"
 )
 
-// Launched machines are not enlarged. Launching first would exceed the limit, and draining first would evict pods that have no place. With
-// kube-scheduler, 15% of each node stay free if the limit leaves too few nodes for a second launch.
+// Nodes are chosen by price, so small nodes may use up a limit on the number of machines. For pods that such a limit leaves without a place, the
+// methods in this file replace new nodes by larger ones. With kube-scheduler, 15% of each node stays free if the limit leaves too few nodes for a
+// second launch.
+//
+// Machines that were already launched are not replaced. Launching first would exceed the limit, and draining first would evict pods that have no place.
 
-// Nodes are chosen by price, which may spend a limit on the number of machines on small ones. The methods in this file take larger nodes
-// in place of those that the plan adds, for pods that such a limit leaves without a place.
-
-// maxRefusals is how many hosts may fail to give way to a demand before it gives up.
+// maxRefusals is how often the attempt to replace another need's node may fail for one need.
 const maxRefusals = 3
 
-// putAtNodeLimit places the missing pods of d within w.
-func (p *placer) putAtNodeLimit(d *model.Demand, w model.Where) {
-	if p.Missing(d) <= 0 || w.Host != nil || d.Headroom > 0 || p.TallyOf(d).Doubts() {
+// placeAtNodeLimit places the need's remaining pods on nodes that pass the filter, if a limit on the number of machines is reached.
+func (p *placer) placeAtNodeLimit(need *model.Need, filter model.NodeFilter) {
+	if p.Unplaced(need) <= 0 || filter.Node != nil || need.Headroom > 0 || p.StateOf(need).HasBackoff() {
 		return
 	}
-	if !p.NodeLimitReached() || !slices.ContainsFunc(p.AddedHosts(), p.AtNodeLimit) || !p.inStock(d, w) {
+	if !p.NodeLimitReached() || !slices.ContainsFunc(p.NewNodes(), p.AtNodeLimit) || !p.inStock(need, filter) {
 		return
 	}
-	p.putOnLargerNodes(d, p.Missing(d), w)
-	// Pods that no such node accepts need one of their own.
-	mayGiveWay := func(h *model.Host) bool {
-		return p.AtNodeLimit(h) && !packers.StaysAsItIs(p.Placement, h) && h.PodsOf(d) == 0
+	p.placeOnLargerNodes(need, p.Unplaced(need), filter)
+	// Pods that none of these nodes accepts need a node of their own. It takes the place of a node for other pods.
+	mayGiveWay := func(node *model.Node) bool {
+		return p.AtNodeLimit(node) && !packers.MustNotBeReplaced(p.Placement, node) && node.PodsOf(need) == 0
 	}
-	for refusals := 0; refusals < maxRefusals && p.Missing(d) > 0 && p.spendOnPut(); {
-		hosts := model.Rank(p.AddedHosts(), mayGiveWay, (*model.Host).Worth, model.ByRank)
-		if len(hosts) <= refusals {
+	for refusals := 0; refusals < maxRefusals && p.Unplaced(need) > 0 && p.spendOnPlacing(); {
+		nodes := model.SortNodes(p.NewNodes(), mayGiveWay, (*model.Node).MinCost, model.BySortKey)
+		if len(nodes) <= refusals {
 			return
 		}
-		h := hosts[refusals].Host
-		pack := func() bool { return p.takePlaceOf(h, d, w) }
-		if !p.Improve(model.Revision{Removes: []*model.Host{h}, Pack: pack, Guards: []model.Guard{p.KeepsWidths(h.Loads)}}) {
+		node := nodes[refusals].Node
+		pack := func() bool { return p.takePlaceOf(node, need, filter) }
+		if !p.TryProposal(model.Proposal{Removes: []*model.Node{node}, Pack: pack, Guards: []model.Guard{p.KeepsSpreads(node.PodCounts)}}) {
 			refusals++
 		}
 	}
 }
 
-// inStock reports whether a pod of d would get a new node if there were no limits.
-func (p *placer) inStock(d *model.Demand, w model.Where) bool {
-	for pl := range p.AcceptingPools(d) {
-		if sh := pl.Shape; p.Stock[pl.Index] > 0 && w.Allows(sh) && p.RoomOnNew(sh, d, model.ForEmptyNode|model.BetweenPods) > 0 {
+// inStock reports whether a pod of the need would get a new node if there were no limits.
+func (p *placer) inStock(need *model.Need, filter model.NodeFilter) bool {
+	for pool := range p.AcceptingPools(need) {
+		if shape := pool.Shape; p.Stock[pool.Index] > 0 && filter.Allows(shape) && p.PodsThatFitOnNew(shape, need, model.ForEmptyNode|model.BetweenPods) > 0 {
 			return true
 		}
 	}
 	return false
 }
 
-// spendOnPut accounts for a call of put, which examines each host several times.
-func (p *placer) spendOnPut() bool { return p.enlarging.Spend(8 * (len(p.Hosts) + len(p.Pools))) }
+// spendOnPlacing accounts for a call of placeNeed, which examines each node several times. It returns false if no effort was left.
+func (p *placer) spendOnPlacing() bool {
+	return p.enlarging.Spend(8 * (len(p.Nodes) + len(p.Shortlist)))
+}
 
-// putOnLargerNodes places up to want pods, and returns how many. The hosts take turns, so that they stay of a similar size.
-func (p *placer) putOnLargerNodes(d *model.Demand, want int32, w model.Where) (placed int32) {
+// placeOnLargerNodes enlarges new nodes for up to wanted pods, and returns how many it has placed. It enlarges the nodes in turn, so that they stay
+// of a similar size.
+func (p *placer) placeOnLargerNodes(need *model.Need, wanted int32, filter model.NodeFilter) (placed int32) {
 	for before := int32(-1); placed > before; {
 		before = placed
-		for i := len(p.Machines); i < len(p.Hosts) && placed < want; i++ {
-			placed += p.enlarge(i, d, want-placed, w)
+		for i := len(p.Machines); i < len(p.Nodes) && placed < wanted; i++ {
+			placed += p.enlarge(i, need, wanted-placed, filter)
 		}
 	}
 	return placed
 }
 
-// enlarge replaces the added host with an index by a larger one, if room is what it lacks for a pod of d. It then places up to want pods, and
-// returns how many.
-func (p *placer) enlarge(i int, d *model.Demand, want int32, w model.Where) (placed int32) {
-	h := p.Hosts[i]
-	if h.Claimed() || !p.AtNodeLimit(h) || !w.Allows(h.Shape) || p.Room(h, d, model.BetweenPods) == 0 || p.Room(h, d, model.ForNewPods) > 0 {
+// enlarge replaces the new node at index i by a larger one, if only a lack of room keeps the need's pods off it. It then places up to wanted pods,
+// and returns how many.
+func (p *placer) enlarge(i int, need *model.Need, wanted int32, filter model.NodeFilter) (placed int32) {
+	node := p.Nodes[i]
+	if node.Preempts() || !p.AtNodeLimit(node) || !filter.Allows(node.Shape) {
 		return 0
 	}
-	if !p.enlarging.Spend(len(p.Pools) + len(h.Loads)) {
+	lacksOnlyRoom := p.PodsThatFit(node, need, model.BetweenPods) > 0 && p.PodsThatFit(node, need, model.ForNewPods) == 0
+	if !lacksOnlyRoom {
+		return 0
+	}
+	if !p.enlarging.Spend(len(p.Shortlist) + len(node.PodCounts)) {
 		return 0
 	}
 	pack := func() bool {
-		if !p.Substitute(i, largerPool(p.Placement, h, d)) {
+		if !p.ReplaceAt(i, largerPool(p.Placement, node, need)) {
 			return false
 		}
-		p.spendOnPut()
-		model.Assign(p.Placement, &p.Enlarged, true)
-		placed = p.put(d, want, w)
+		p.spendOnPlacing()
+		model.Assign(p.Placement, &p.EnlargedAtLimit, true)
+		placed = p.placeNeed(need, wanted, filter)
 		return true
 	}
-	p.Improve(model.Revision{Removes: []*model.Host{h}, Pack: pack, Better: model.Outcome.PlacesMore})
+	p.TryProposal(model.Proposal{Removes: []*model.Node{node}, Pack: pack, Better: model.Outcome.PlacesMore})
 	return placed
 }
 
-// largerPool returns the cheapest pool for the pods of a leaving host and one more of d; nil if there is none.
-func largerPool(p *model.Placement, h *model.Host, d *model.Demand) *model.Pool {
-	node := h.Node
-	node.Tier = 0 // a node of a lower tier is better than none
-	draft := &model.Host{Node: node, Free: slices.Clone(h.Shape.Room)}
-	for _, l := range h.Loads {
-		draft.Put(l.Demand, l.Pods)
+// largerPool returns the cheapest pool for the pods of a leaving node and one more of the need; nil if there is none.
+func largerPool(p *model.Placement, node *model.Node, need *model.Need) *model.Pool {
+	spec := node.NodeSpec
+	spec.Tier = 0 // a node of a lower tier is better than none
+	draft := &model.Node{NodeSpec: spec, Free: slices.Clone(node.Shape.Room)}
+	for _, count := range node.PodCounts {
+		draft.Put(count.Need, count.Pods)
 	}
-	draft.Put(d, 1)
-	pl := cheapestPool(p, draft, mathutil.MaxCost)
-	if pl != nil && pl.Occupied != nil {
+	draft.Put(need, 1)
+	pool := cheapestPool(p, draft, mathutil.MaxCost)
+	if pool != nil && pool.Occupied != nil {
 		return nil
 	}
-	return pl
+	return pool
 }
 
-// takePlaceOf launches a node for d instead of a leaving host, whose pods get room on the others. It reports whether that has worked.
-func (p *placer) takePlaceOf(h *model.Host, d *model.Demand, w model.Where) bool {
-	loads := p.Empty(h)
+// takePlaceOf launches a node for the need instead of a leaving node, whose pods move to the other nodes. It reports whether that has worked.
+func (p *placer) takePlaceOf(node *model.Node, need *model.Need, filter model.NodeFilter) bool {
+	counts := p.RemoveAllPods(node)
 	p.DropEmpty()
-	if p.put(d, p.Missing(d), w) == 0 {
+	if p.placeNeed(need, p.Unplaced(need), filter) == 0 {
 		return false
 	}
-	for _, l := range loads {
-		var within model.Where
-		if l.Demand.TiedToDomain {
-			within = l.Demand.DomainsOf(h, l.Demand.DomainKeys...)
+	for _, count := range counts {
+		var within model.NodeFilter
+		if count.Need.TiedToDomain {
+			within = count.Need.DomainsOf(node, count.Need.DomainKeys...)
 		}
-		p.spendOnPut()
-		rest := l.Pods - p.put(l.Demand, l.Pods, within)
-		if p.putOnLargerNodes(l.Demand, rest, within) < rest {
+		p.spendOnPlacing()
+		rest := count.Pods - p.placeNeed(count.Need, count.Pods, within)
+		if p.placeOnLargerNodes(count.Need, rest, within) < rest {
 			return false
 		}
 	}
-	p.putOnLargerNodes(d, p.Missing(d), w)
+	p.placeOnLargerNodes(need, p.Unplaced(need), filter)
 	return true
 }
 
-// limitReached returns the reason for pods of d that the limit with an index keeps from a node.
-func (p *placer) limitReached(j int, d *model.Demand) string {
+// limitReached returns the reason for a verdict, if the limit with index j keeps the need from getting a node.
+func (p *placer) limitReached(j int, need *model.Need) string {
 	l := &p.in.Limits[j]
 	why := "limit reached: " + l.Text
-	runs := func(n model.Node) bool { return n.Active() && n.Pool != nil && n.Pool.Uses[j] > 0 }
-	if l.Unit == UnitMachines && l.Left < 1 && d.Headroom == 0 && slices.ContainsFunc(p.Machines, runs) {
+	runs := func(n model.NodeSpec) bool { return n.Active() && n.Pool != nil && n.Pool.LimitUses[j] > 0 }
+	if l.Unit == UnitMachines && l.Left < 1 && need.Headroom == 0 && slices.ContainsFunc(p.Machines, runs) {
 		why += "; running nodes have used it up, and are not replaced by larger ones"
 	}
 	return why

@@ -39,7 +39,7 @@ func TestOccupiedNodes(t *testing.T) {
 			occupied: plan.Occupied{Domain: "a", Priority: 5, Machines: 1}, launches: 1, reason: "no stock left of cpu (a)"},
 		{name: "after a setback one node is tried", needs: []podneeds.Need{urgent}, stock: []int32{1},
 			occupied: plan.Occupied{Domain: "a", Priority: 5, Machines: 4},
-			cluster:  plan.Cluster{Setbacks: []plan.Setback{{Need: "urgent", Offering: "cpu", Domain: "a"}}}, launches: 1},
+			cluster:  plan.Cluster{SchedulingBackoffs: []plan.SchedulingBackoff{{Need: "urgent", Offering: "cpu", Domain: "a"}}}, launches: 1},
 		{name: "nothing is claimed where launches fail", needs: []podneeds.Need{urgent}, stock: []int32{0},
 			occupied: plan.Occupied{Domain: "a", Priority: 5, Machines: 4}, cluster: plan.Cluster{Closed: map[string][]string{"cpu": {"a"}}}},
 	} {

@@ -83,12 +83,12 @@ func (f *fleet) avoiding(offering string) *fleet {
 func (f *fleet) running(offering string, pods ...int32) *fleet {
 	c := &f.clusters[0]
 	for _, n := range pods {
-		l := plan.Launch{Offering: offering, Domain: "a", Allotment: plan.Allotment{Pods: map[string]int32{c.Needs[0].ID: n}}}
-		kept := map[string]plan.Allotment{}
+		l := plan.Launch{Offering: offering, Domain: "a", Assignment: plan.Assignment{Pods: map[string]int32{c.Needs[0].ID: n}}}
+		kept := map[string]plan.Assignment{}
 		for _, m := range c.Machines {
-			kept[m.ID] = m.Allotment
+			kept[m.ID] = m.Assignment
 		}
-		f.apply(decision{Launches: []launch{{c.ID, l}}, Allotments: kept})
+		f.apply(decision{Launches: []launch{{c.ID, l}}, Assignments: kept})
 	}
 	return f.reviewed()
 }
@@ -97,9 +97,9 @@ func (f *fleet) reviewed() *fleet {
 	f.settle()
 	f.stand()
 	c := &f.clusters[0]
-	c.Review = &plan.Review{Merge: true}
+	c.Search = &plan.SearchOptions{Merge: true}
 	for i := range c.Machines {
-		c.Machines[i].SavingLasts = 1000 * time.Hour
+		c.Machines[i].SavingsHorizon = 1000 * time.Hour
 	}
 	return f
 }
@@ -114,7 +114,7 @@ func actions(f *fleet, p decision) string {
 		}
 		counts[text]++
 	}
-	for id, a := range p.Allotments {
+	for id, a := range p.Assignments {
 		if len(a.Pods) == 0 {
 			counts[f.machine(id).Offering+" leaves"]++
 		}
@@ -225,8 +225,8 @@ func TestReservationsComeFirstAndArePackedTightly(t *testing.T) {
 		"pods move there":               {fleetOf(web, billed(), reserved(16, 9)).running("billed", 8), "1 billed leaves, 1 r16/a"},
 		"a full one hides no waste":     {fleetOf(podsOf("web", 36, 2), billed(), reserved(64, 1)).running("r64", 32).running("billed", 2, 2), "1 billed leaves"},
 		"evictions keep their price": {fleetOf(web, billed(), reserved(16, 0)).running("billed", 4, 4).with(func(c *plan.Cluster) {
-			c.Machines[0].SavingLasts = time.Minute
-			c.Machines[1].SavingLasts = time.Minute
+			c.Machines[0].SavingsHorizon = time.Minute
+			c.Machines[1].SavingsHorizon = time.Minute
 		}), ""},
 	}.run(t)
 }
@@ -269,7 +269,7 @@ func TestMachinesWithoutAnOfferingAreUsedAndConsolidated(t *testing.T) {
 	}.run(t)
 }
 
-func TestDearerOfferingsOfALongListAreUsedWhenNeeded(t *testing.T) {
+func TestMoreExpensiveOfferingsOfALongListAreUsedWhenNeeded(t *testing.T) {
 	long := func(n podneeds.Need) *fleet {
 		f := fleetOf(n, cpuOffering("best", 8, 1, 100))
 		for i := range 99 {
@@ -286,7 +286,7 @@ func TestDearerOfferingsOfALongListAreUsedWhenNeeded(t *testing.T) {
 		"selector":       {long(selecting(web, "type", "t70", "t9")), "1 t9/a"},
 		"limit":          {long(web).limited(plan.Limit{Unit: plan.UnitResource, Resource: "cpu", Left: 7000}), "1 t0/a"},
 		"setback": {long(web).with(func(c *plan.Cluster) {
-			c.Setbacks = []plan.Setback{{Need: "web", Offering: "best", Domain: "a", Closed: true}}
+			c.SchedulingBackoffs = []plan.SchedulingBackoff{{Need: "web", Offering: "best", Domain: "a", Closed: true}}
 		}), "1 t0/a"},
 	}.run(t)
 	f := long(web)

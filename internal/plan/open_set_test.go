@@ -79,14 +79,14 @@ func TestAGroupWithoutAMinimumMovesUntilAMemberRuns(t *testing.T) {
 				m.Labels = map[string]string{rackKey: "small"}
 				m.Allocatable = allocatable
 				m.Cost = 1
-				m.Allotment = Allotment{Pods: map[string]int32{profile.ID(): 1}}
+				m.Assignment = Assignment{Pods: map[string]int32{profile.ID(): 1}}
 			}
 			plan := Make(offerings, c)
 			launched := map[string]int{}
 			for _, l := range plan.Launches {
 				launched[l.Domain]++
 			}
-			kept := plan.Allotments["m-1"].Pods[profile.ID()] + plan.Allotments["m-2"].Pods[profile.ID()]
+			kept := plan.Assignments["m-1"].Pods[profile.ID()] + plan.Assignments["m-2"].Pods[profile.ID()]
 			if tc.moves && (launched["big"] != int(tc.big) || launched["small"] != 0 || kept != 0) {
 				t.Errorf("launches %v, %d pods kept in the small rack; expected %d launches in the big rack and none kept",
 					launched, kept, tc.big)

@@ -27,7 +27,7 @@ func TestAPoolIsNoOptionIfOneCheaperNodeHoldsAllPods(t *testing.T) {
 		}
 		c.change(&offerings[0], &offerings[1])
 		p := plannerFor(offerings, &Cluster{ID: "c", Needs: []podneeds.Need{cpuNeedOf(1, c.pods)}})
-		p.listOptions(p.Demands[0], c.pods, model.Where{}, model.ManyPods)
+		p.listOptions(p.Needs[0], c.pods, model.NodeFilter{}, model.ManyPods)
 		var got []string
 		for _, o := range p.options {
 			got = append(got, o.pool.OfferingName)

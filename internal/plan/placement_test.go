@@ -17,34 +17,34 @@ func TestThePlanFollowsPodsThatRunElsewhere(t *testing.T) {
 	ten := cpuNeedOf(10, 2)
 	six := cpuNeedOf(6, 2)
 	for _, test := range []struct {
-		rule     string
-		standing []map[string]int32
-		follow   bool
-		launches int
+		rule       string
+		podsByNode []map[string]int32
+		follow     bool
+		launches   int
 	}{
 		{rule: "the pod whose place is taken gets a node", follow: true, launches: 1,
-			standing: []map[string]int32{{six.ID: 2}, {ten.ID: 1}}},
+			podsByNode: []map[string]int32{{six.ID: 2}, {ten.ID: 1}}},
 		{rule: "as long as the scheduler follows the plan, its pods are expected there", launches: 0,
-			standing: []map[string]int32{{six.ID: 2}, {ten.ID: 1}}},
+			podsByNode: []map[string]int32{{six.ID: 2}, {ten.ID: 1}}},
 		{rule: "pending pods keep places that are free", follow: true, launches: 0,
-			standing: []map[string]int32{{six.ID: 1}, {ten.ID: 1}}},
+			podsByNode: []map[string]int32{{six.ID: 1}, {ten.ID: 1}}},
 		{rule: "they take the places that others left", follow: true, launches: 0,
-			standing: []map[string]int32{{ten.ID: 1}, {}}},
+			podsByNode: []map[string]int32{{ten.ID: 1}, {}}},
 		{rule: "nothing is launched before it is known what stands where", follow: true, launches: 0},
 	} {
 		t.Run(test.rule, func(t *testing.T) {
-			c := Cluster{ID: "main", Correct: test.follow}
+			c := Cluster{ID: "main", FollowRunningPods: test.follow}
 			stand := map[string]int32{}
 			for i := range 2 {
 				id := fmt.Sprint("m", i)
 				c.Machines = append(c.Machines, Machine{ID: id, Offering: "node", Domain: "a", State: MachineActive, Cost: 1,
-					Allocatable: capacity.Resources{corev1.ResourceCPU: 16000}, Allotment: Allotment{Pods: map[string]int32{ten.ID: 1, six.ID: 1}}})
-				if test.standing != nil {
-					if c.Standing == nil {
-						c.Standing = map[string]map[string]int32{}
+					Allocatable: capacity.Resources{corev1.ResourceCPU: 16000}, Assignment: Assignment{Pods: map[string]int32{ten.ID: 1, six.ID: 1}}})
+				if test.podsByNode != nil {
+					if c.PodsByNode == nil {
+						c.PodsByNode = map[string]map[string]int32{}
 					}
-					c.Standing[id] = test.standing[i]
-					for need, n := range test.standing[i] {
+					c.PodsByNode[id] = test.podsByNode[i]
+					for need, n := range test.podsByNode[i] {
 						stand[need] += n
 					}
 				}
@@ -55,8 +55,8 @@ func TestThePlanFollowsPodsThatRunElsewhere(t *testing.T) {
 			}
 			plan := Make([]capacity.Offering{{Name: "node", Cost: 1, Allocatable: capacity.Resources{corev1.ResourceCPU: 16000},
 				Domains: []capacity.Domain{{Name: "a", Available: 10}}}}, &c)
-			if len(plan.Launches) != test.launches || !plan.NeedsStanding {
-				t.Errorf("launches %v, survey %v; expected %d launches and a survey", plan.Launches, plan.NeedsStanding, test.launches)
+			if len(plan.Launches) != test.launches || !plan.NeedsPodsByNode {
+				t.Errorf("launches %v, survey %v; expected %d launches and a survey", plan.Launches, plan.NeedsPodsByNode, test.launches)
 			}
 		})
 	}
@@ -79,7 +79,7 @@ func TestTheLastPodOfASpreadUsesAFreeNode(t *testing.T) {
 				m := Machine{ID: fmt.Sprint(zone, i), Offering: "node", Domain: zone, State: MachineActive, Cost: 1,
 					Allocatable: offering.Allocatable}
 				if i < placed[zone] {
-					m.Allotment.Pods = map[string]int32{need.ID: 1}
+					m.Assignment.Pods = map[string]int32{need.ID: 1}
 				}
 				out = append(out, m)
 			}
@@ -97,27 +97,27 @@ func TestTheLastPodOfASpreadUsesAFreeNode(t *testing.T) {
 	})
 	t.Run("where the cluster keeps a node that the plan can spare, the plan learns which one is empty", func(t *testing.T) {
 		// One node is too small a part of the cluster's cost for a consolidation.
-		dear := capacity.Offering{Name: "dear", Cost: 100, Allocatable: capacity.Resources{"nvidia.com/gpu": 1}, Domains: []capacity.Domain{{Name: "a", Available: 1}}}
-		large := podneeds.Need{Count: 1, Profile: podneeds.Profile{Resources: dear.Allocatable}}
+		expensive := capacity.Offering{Name: "dear", Cost: 100, Allocatable: capacity.Resources{"nvidia.com/gpu": 1}, Domains: []capacity.Domain{{Name: "a", Available: 1}}}
+		large := podneeds.Need{Count: 1, Profile: podneeds.Profile{Resources: expensive.Allocatable}}
 		large.ID = large.Profile.ID()
-		c := Cluster{ID: "main", Needs: []podneeds.Need{need, large}, Correct: true,
+		c := Cluster{ID: "main", Needs: []podneeds.Need{need, large}, FollowRunningPods: true,
 			Machines: append(machines(map[string]int{"a": 4, "b": 4, "c": 3}, map[string]int{"a": 3, "b": 4, "c": 3}),
-				Machine{ID: "large", State: MachineActive, Cost: 100, Allocatable: dear.Allocatable,
-					Allotment: Allotment{Pods: map[string]int32{large.ID: 1}}})}
+				Machine{ID: "large", State: MachineActive, Cost: 100, Allocatable: expensive.Allocatable,
+					Assignment: Assignment{Pods: map[string]int32{large.ID: 1}}})}
 		for i := range c.Machines {
 			c.Machines[i].ReclaimRefused = c.Machines[i].Domain == "a"
 		}
-		plan := Make([]capacity.Offering{offering, dear}, &c)
-		if !plan.NeedsStanding {
+		plan := Make([]capacity.Offering{offering, expensive}, &c)
+		if !plan.NeedsPodsByNode {
 			t.Fatal("no survey")
 		}
-		c.Standing = map[string]map[string]int32{}
+		c.PodsByNode = map[string]map[string]int32{}
 		for _, m := range c.Machines {
-			c.Standing[m.ID] = map[string]int32{need.ID: 1}
+			c.PodsByNode[m.ID] = map[string]int32{need.ID: 1}
 		}
-		c.Standing["b2"] = map[string]int32{}
-		c.Standing["large"] = map[string]int32{large.ID: 1}
-		plan = Make([]capacity.Offering{offering, dear}, &c)
+		c.PodsByNode["b2"] = map[string]int32{}
+		c.PodsByNode["large"] = map[string]int32{large.ID: 1}
+		plan = Make([]capacity.Offering{offering, expensive}, &c)
 		if len(plan.Launches) > 0 || len(plan.Reclaims) != 1 || plan.Reclaims[0].Domain != "b" || plan.Reclaims[0].Count != 1 {
 			t.Errorf("launches %v, reclaims %+v; expected one of zone b", plan.Launches, plan.Reclaims)
 		}

@@ -6,19 +6,18 @@
 //
 // # From input to result
 //
-// In the model, a need is a demand, and a machine or a new node is a host. The phases of Make change how many pods of each demand each host has.
-// They keep the last plan, place the other pods, choose a better set of new nodes, and move running pods if that pays. There are several packers,
-// as each is the cheapest for some pods. They only propose, and Improve checks each proposal. So a wrong proposal can cost money, but never a pod's
-// place.
+// The comment of the package model defines the terms. The phases of Make change how many pods of each need each node has. They keep the last plan,
+// place the other pods, choose a better set of new nodes, and move running pods if that saves enough. There are several packers, because each is the
+// cheapest for some pods. They only propose, and TryProposal checks each proposal. So a wrong proposal can cost money, but never a pod's place.
 //
 // # Changing the planner
 //
-//   - A pass stays only if it gains 0.5% on some load, or prevents harm or evictions. hack/compare.sh shows its effect.
+//   - A pass stays only if it gains 0.5% on some workload, or prevents harm or evictions. hack/compare.sh shows its effect.
 //   - The same input has to give the same plan, in any order. The simulator depends on that.
-//   - Try undoes an attempt, but does not restore the order of a host's demands, which breaks ties in later passes.
-//   - A pass that runs for each demand should use the indexes PlacesOf, HostsOf and Candidates, and not read all hosts.
+//   - Try undoes an attempt, but does not restore the order of a node's needs, which breaks ties in later passes.
+//   - A pass that runs for each need should use the indexes PlacesOf, NodesOf and NodesWithRoom, and not read all nodes.
 //   - For a new scheduling constraint, add a Check with its case in limitOf, and a reason in verdict.go. A constraint on one node belongs in
-//     ForAnyNode, and one between nodes in BetweenPods and Verify. Keep such pods from the packers with Interchangeable and StaysAsItIs.
+//     ForAnyNode, and one between nodes in BetweenPods and RemoveForbiddenPlaces. Keep such pods from the packers with FreelyPackable and MustNotBeReplaced.
 package plan
 
 import (
@@ -36,16 +35,16 @@ import (
 //
 // # What the caller has to do
 //
-// For each machine, the plan returns an Allotment: how many pods of each need it expects there. The next plan keeps these
-// places as far as the demand still has the pods, fills free room, and only then launches. At constant demand the second
-// plan changes nothing. Before the caller carries out a plan it has to store:
+// For each machine, the plan returns an Assignment: how many pods of each need it expects there. The next plan keeps these places as far as the needs
+// still have the pods, fills free room, and only then launches. If the needs do not change, the second plan changes nothing. Before the caller
+// carries out a plan, it has to store:
 //
-//   - Plan.Allotments[id] as the Allotment of every machine that exists;
-//   - Launch.Allotment as the Allotment of the machine that it launches.
+//   - Plan.Assignments[id] as the Assignment of every machine that exists;
+//   - Launch.Assignment as the Assignment of the machine that it launches.
 //
 // With Plan.Memory as the next Cluster.Memory, a plan of a large cluster takes only the time for the needs that have changed.
 //
-// A machine is Settled if it is Active and its Allotment has not grown for as long as the scheduler may need to place the
+// A machine is Settled if it is Active and its Assignment has not grown for as long as the scheduler may need to place the
 // pods. If pods are still pending although settled machines have room for them, the packing was too tight for the scheduler.
 // So the caller always has to pass the latest roll-up.
 //
@@ -54,22 +53,21 @@ import (
 // A ReclaimSet lists the Active machines of an offering in a domain, and how many of them to reclaim. The cluster may
 // choose any of them: the next plan moves the pods planned there to the others. Machines with pods that a consolidation has
 // moved there are not listed. If a consolidation takes the pods off certain machines, only these are listed. Machines in
-// state Reclaiming are never listed and do not count as capacity. If Plan.Allotments has pods for one of them, the demand is
-// back and its drain should be cancelled. Plan.Cancel lists machines on their way that are not needed. If the cluster is
+// state Reclaiming are never listed and do not count as capacity. If Plan.Assignments has pods for one of them, it is needed
+// again and its drain should be cancelled. Plan.Cancel lists starting machines that are not needed. If the cluster is
 // Held, Plan.Withheld has the reclaims with the reason, and Reclaims and Cancel are empty.
 //
-// Without Cluster.Standing, the plan has to guess which pods have ended. So it sets NeedsStanding while it has a surplus.
+// Without Cluster.PodsByNode, the plan has to guess which pods have ended. So it sets NeedsPodsByNode while it has a surplus.
 //
 // # Gangs
 //
-// Needs of one Group are placed together. If fewer members than MinCount have room, none gets a place. If the group has
-// fewer members in this demand, because others run on other nodes, all of these need room. A gang that can no longer be
-// completed loses its places, unless a member runs.
+// Needs of one Group are placed together. If fewer members than MinCount have room, none gets a place. If the needs have fewer members than that,
+// because others run on other nodes, all of these need room. A gang that can no longer be completed loses its places, unless a member runs.
 func Make(offerings []capacity.Offering, cluster *Cluster) Plan {
-	offerings = cluster.usable(offerings)
+	offerings = cluster.usableOfferings(offerings)
 	plan := makeOnce(offerings, cluster)
 	if confined := confinedToItsZones(offerings, cluster, &plan); confined != nil {
-		if second := makeOnce(offerings, confined); servesMore(&second, &plan) {
+		if second := makeOnce(offerings, confined); placesMore(&second, &plan) {
 			return second
 		}
 	}
@@ -86,11 +84,11 @@ func makeOnce(offerings []capacity.Offering, cluster *Cluster) Plan {
 	return plan
 }
 
-// makeFor plans the needs that do not rest since the last plan. It returns false if the others have to be planned, too.
+// makeFor plans the needs that have changed since the last plan. It returns false if the others have to be planned, too.
 func makeFor(offerings []capacity.Offering, cluster *Cluster, last *incremental.Memory) (plan Plan, valid bool) {
 	offerings, labelled := withNodeLabels(offerings, cluster)
-	machines := labelled.translate(labelled.Machines)
-	selection := last.Select(cluster.restInput(machines))
+	machines := labelled.modelMachines(labelled.Machines)
+	selection := last.Select(cluster.incrementalInput(machines))
 	problem := prepare(offerings, labelled, machines, selection.Planned())
 	if !selection.Apply(problem.Problem) {
 		return Plan{}, false
@@ -102,7 +100,7 @@ func makeFor(offerings []capacity.Offering, cluster *Cluster, last *incremental.
 		return Plan{}, false
 	}
 	plan = p.result(selection, taints)
-	if cluster.remembers() {
+	if cluster.usesMemory() {
 		plan.Memory.last = p.remember(selection, &plan, taints)
 	}
 	return plan, true
@@ -113,70 +111,73 @@ func (p *planner) runPhases() {
 	p.placePods()
 	p.packNewNodes()
 	p.adjustNewNodes()
-	p.keepMovedPods()
+	p.markNewTargets()
 	p.markTrials()
 	p.consolidate()
-	p.addSpareTrials()
+	p.addEmptyTrials()
 }
 
 // placePods finds places for the pods that have none, in free room or on new nodes.
 func (p *planner) placePods() {
-	replaceWidths(p.placer)
+	preserveSpreads(p.placer)
 	p.placeLastReplicas()
-	p.serveDuringSaving()
-	p.serveBeforeDrains()
+	p.placeDuringConsolidation()
+	p.placeBeforeDrains()
 }
 
 // packNewNodes replaces the new nodes by a set that suits the scheduler and the pods' rules.
 func (p *planner) packNewNodes() {
 	evenly := func() bool { return packers.UseOneOffering(p.Placement) }
-	if p.IgnoresPlans && p.Improve(model.Revision{Pack: evenly, Guards: []model.Guard{p.KeepsReplacedWidths()}}) {
-		p.serve() // the stock has changed
+	if p.IgnoresPlans && p.TryProposal(model.Proposal{Pack: evenly, Guards: []model.Guard{p.KeepsReplacedSpreads()}}) {
+		p.placeUnits() // the stock has changed
 	}
-	p.shareNodes()
+	p.regroupNewNodes()
 }
 
 // adjustNewNodes replaces new nodes for other reasons than their price.
 func (p *planner) adjustNewNodes() {
 	addSecondNodes(p.placer)
-	leaveRoom(p.Placement)
+	leaveRoomForGrowth(p.Placement)
 	dropUnwantedChoices(p.Placement)
 	forMinValues := alternatives.MeetMinValues(p.Placement)
 	forSpot := alternatives.SpreadSpot(p.Placement)
-	if (forMinValues || forSpot) && p.AllMissing() > 0 {
-		p.serve() // the replaced nodes have left their stock
+	if (forMinValues || forSpot) && p.TotalUnplaced() > 0 {
+		p.placeUnits() // the replaced nodes have left their stock
 	}
 }
 
-// keepMovedPods marks the new nodes that a running saving needs, like its other targets, so that their pods do not move again.
-func (p *planner) keepMovedPods() {
-	for _, h := range p.AddedHosts() {
-		if h.Has(func(d *model.Demand) bool { return slices.Contains(p.launchedForMoves, d) }) {
-			model.Assign(p.Placement, &h.Keeps, 1)
+// markNewTargets marks the new nodes that a running consolidation needs as its targets, so that their pods do not move again.
+func (p *planner) markNewTargets() {
+	for _, node := range p.NewNodes() {
+		if node.HasNeed(func(need *model.Need) bool { return slices.Contains(p.launchedForMoves, need) }) {
+			model.Assign(p.Placement, &node.TargetUsage, model.NewTargetUsage)
 		}
 	}
 }
 
-// consolidate moves running pods if that pays, and marks the machines that retire.
+// consolidate moves running pods if that saves enough, and selects the machines that retire.
 func (p *planner) consolidate() {
-	consolidation{placer: p.placer}.run(&p.plan)
-	p.DropEmpty() // the survey may have shown the pods of an added host elsewhere
-	if p.plan.Wasteful {
+	c := &consolidation{placer: p.placer}
+	c.run(&p.plan)
+	p.retiring = c.retiring
+	p.savings = c.savings
+	p.DropEmpty() // the pods of a new node may have turned out to run elsewhere
+	if p.plan.FoundSavings {
 		dropUnwantedChoices(p.Placement)
 		alternatives.SpreadSpot(p.Placement)
 	}
 }
 
-// shareNodes regroups the added hosts. The new ones leave other room, stock and limits, so it repeats that while further pods get a place.
-func (p *planner) shareNodes() {
-	for range attempts {
-		missing := p.AllMissing()
+// regroupNewNodes lets pods with rules share new nodes. That changes the free room, the stock and the limits, so it repeats while further pods get a place.
+func (p *planner) regroupNewNodes() {
+	for range maxAttempts {
+		missing := p.TotalUnplaced()
 		replaced := packers.Regroup(p.Placement)
 		if !replaced || missing == 0 {
 			return
 		}
-		p.serve()
-		if p.AllMissing() >= missing {
+		p.placeUnits()
+		if p.TotalUnplaced() >= missing {
 			return
 		}
 	}

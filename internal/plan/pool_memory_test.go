@@ -27,7 +27,7 @@ func TestTheSizeOfAPoolDoesNotGrowWithTheLimits(t *testing.T) {
 		return int(stats.HeapAlloc)
 	}
 	before := live()
-	p := prepare(offerings, in, in.translate(in.Machines), in.Needs).Problem
+	p := prepare(offerings, in, in.modelMachines(in.Machines), in.Needs).Problem
 	used := live() - before
 	if each := used / len(p.AllPools); each > 256 {
 		t.Errorf("a pool takes %d bytes, want at most 256", each)

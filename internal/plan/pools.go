@@ -26,10 +26,10 @@ const avoidedFactor = 2
 // failingFactor is how many times its price a node counts for each failure in Cluster.Failing.
 const failingFactor = 100
 
-// endsSoonerShare is how much more a node counts for each rank in Cluster.EndsSooner. It only breaks ties: mathutil.CompareCosts just notices it.
+// endsSoonerShare is how much more a node counts for each rank in Cluster.EndsSooner. It only breaks ties: it is just large enough for mathutil.CompareCosts.
 const endsSoonerShare = 1e-8
 
-func (c *Cluster) failures(pl *model.Pool) int { return c.Failing[pl.OfferingName][pl.Domain] }
+func (c *Cluster) failures(pool *model.Pool) int { return c.Failing[pool.OfferingName][pool.Domain] }
 
 // capacityOf returns the resources of an offering's nodes in the cluster.
 func (p preparation) capacityOf(o *capacity.Offering) model.Vector {
@@ -42,8 +42,8 @@ func (p preparation) capacityOf(o *capacity.Offering) model.Vector {
 // addPools adds the pools without their shapes, and returns the most that any node has of each resource.
 func (p preparation) addPools(offerings []capacity.Offering) (largest model.Vector) {
 	largest = make(model.Vector, len(p.Space.Names))
-	p.Geographic = map[string]bool{corev1.LabelTopologyZone: true}
-	dearest := 0.0
+	p.TopologyKeys = map[string]bool{corev1.LabelTopologyZone: true}
+	mostExpensive := 0.0
 	named := slices.ContainsFunc(p.in.Needs, func(n podneeds.Need) bool { return len(n.Profile.Exclusions) > 0 })
 	for i := range offerings {
 		o := &offerings[i]
@@ -53,41 +53,42 @@ func (p preparation) addPools(offerings []capacity.Offering) (largest model.Vect
 			largest[j] = max(largest[j], v)
 		}
 		for _, d := range o.Domains {
-			pl := &model.Pool{PoolName: model.PoolName{OfferingName: o.Name, Domain: d.Name}, Offering: o, DomainLabels: d.Labels, Named: named, Avoided: slices.Contains(avoided, d.Name)}
-			setCost(pl, cmp.Or(d.Cost, o.Cost), p.NodePrice)
-			pl.Cost *= 1 + endsSoonerShare*float64(p.in.EndsSooner[o.Name])
-			dearest = max(dearest, pl.Cost)
+			pool := &model.Pool{PoolName: model.PoolName{OfferingName: o.Name, Domain: d.Name}, Offering: o, DomainLabels: d.Labels,
+				HasOfferingLabel: named, Avoided: slices.Contains(avoided, d.Name)}
+			setCost(pool, cmp.Or(d.Cost, o.Cost), p.NodePrice)
+			pool.Cost *= 1 + endsSoonerShare*float64(p.in.EndsSooner[o.Name])
+			mostExpensive = max(mostExpensive, pool.Cost)
 			for key := range nodelabels.OfDomain(d) {
-				p.Geographic[key] = true
+				p.TopologyKeys[key] = true
 			}
-			pl.Zone = p.ZoneOf(o.Labels, d.Labels)
-			pl.Unpaused = slices.Contains(p.in.Unpaused[o.Name], d.Name)
-			pl.Closed = slices.Contains(closed, d.Name)
-			if !pl.Closed {
-				pl.Available = max(0, p.available(offerings, o, d))
+			pool.Zone = p.ZoneOf(o.Labels, d.Labels)
+			pool.Unpaused = slices.Contains(p.in.Unpaused[o.Name], d.Name)
+			pool.Closed = slices.Contains(closed, d.Name)
+			if !pool.Closed {
+				pool.Available = max(0, p.available(offerings, o, d))
 			}
-			pl.Uses = p.LimitUses.Of(pl)
-			p.AllPools = append(p.AllPools, pl)
+			pool.LimitUses = p.LimitUses.Of(pool)
+			p.AllPools = append(p.AllPools, pool)
 		}
 	}
 	p.Tiers = model.SetTiers(p.AllPools)
-	for _, pl := range p.AllPools {
-		pl.MachineTier = pl.Tier
-		if failures := p.in.failures(pl); failures > 0 {
-			pl.Cost *= failingFactor * float64(failures)
-			pl.Failing = true
-			pl.LastResort = true
-			pl.Tier = 0
+	for _, pool := range p.AllPools {
+		pool.MachineTier = pool.Tier
+		if failures := p.in.failures(pool); failures > 0 {
+			pool.Cost *= failingFactor * float64(failures)
+			pool.Failing = true
+			pool.LastResort = true
+			pool.Tier = 0
 		}
 	}
 	byName := func(a, b *model.Pool) int { return a.Compare(b.PoolName) }
 	slices.SortStableFunc(p.AllPools, byName)
-	if occupied := p.occupiedPools(dearest); len(occupied) > 0 {
+	if occupied := p.occupiedPools(mostExpensive); len(occupied) > 0 {
 		p.AllPools = append(p.AllPools, occupied...)
 		slices.SortStableFunc(p.AllPools, byName)
 	}
-	for i, pl := range p.AllPools {
-		pl.Index = i
+	for i, pool := range p.AllPools {
+		pool.Index = i
 	}
 	p.linkStocks()
 	return largest
@@ -115,24 +116,24 @@ func (p preparation) linkStocks() {
 		return
 	}
 	p.SameStock = map[int][]int{}
-	for _, pl := range p.AllPools {
-		if pl.Closed || p.in.SameStock[pl.OfferingName] == "" {
+	for _, pool := range p.AllPools {
+		if pool.Closed || p.in.SameStock[pool.OfferingName] == "" {
 			continue
 		}
-		at := p.in.stockOf(pl.PoolName)
+		at := p.in.stockOf(pool.PoolName)
 		for _, other := range p.AllPools {
-			if other == pl || other.Closed || p.in.stockOf(other.PoolName) != at || !ptr.Equal(other.Occupied, pl.Occupied) {
+			if other == pool || other.Closed || p.in.stockOf(other.PoolName) != at || !ptr.Equal(other.Occupied, pool.Occupied) {
 				continue
 			}
-			p.SameStock[pl.Index] = append(p.SameStock[pl.Index], other.Index)
+			p.SameStock[pool.Index] = append(p.SameStock[pool.Index], other.Index)
 			if other.PoolName == at { // the outer loop skips it
-				p.SameStock[other.Index] = append(p.SameStock[other.Index], pl.Index)
+				p.SameStock[other.Index] = append(p.SameStock[other.Index], pool.Index)
 			}
 		}
 	}
 }
 
-// withSameStock returns the rows, with a copy of each for the offerings that share its stock.
+// withSameStock returns the entries, and a copy of each for every offering that shares its stock.
 func (c *Cluster) withSameStock(own []Occupied) []Occupied {
 	rows := slices.Clone(own)
 	for _, name := range mathutil.SortedKeys(c.SameStock) {
@@ -146,8 +147,8 @@ func (c *Cluster) withSameStock(own []Occupied) []Occupied {
 	return rows
 }
 
-// occupiedPools returns a pool for each entry of Cluster.Idle and Cluster.Occupied. dearest is the highest cost of a free node.
-func (p preparation) occupiedPools(dearest float64) (pools []*model.Pool) {
+// occupiedPools returns a pool for each entry of Cluster.Idle and Cluster.Occupied. mostExpensive is the highest cost of a free node.
+func (p preparation) occupiedPools(mostExpensive float64) (pools []*model.Pool) {
 	idle := p.in.withSameStock(p.in.Idle)
 	occupied := slices.Concat(idle, slices.SortedFunc(slices.Values(p.in.withSameStock(p.in.Occupied)), func(a, b Occupied) int {
 		return cmp.Or(cmp.Compare(a.Priority, b.Priority), cmp.Compare(a.Machines, b.Machines))
@@ -157,46 +158,46 @@ func (p preparation) occupiedPools(dearest float64) (pools []*model.Pool) {
 		if i == 0 || o.Priority != occupied[i-1].Priority {
 			priorities++
 		}
-		if free := p.Offered(model.PoolName{OfferingName: o.Offering, Domain: o.Domain}); free != nil && !free.Closed {
-			pl := *free
-			pl.Occupied = &model.Occupants{Priority: o.Priority, Idle: i < len(idle)}
-			pl.Available = o.Machines
-			pl.Cost += dearest * occupiedFactor * float64(priorities)
-			if !pl.Occupied.Idle || !pl.Prepaid {
-				pl.LastResort = true
-				pl.Tier = 0
+		if free := p.PoolByName(model.PoolName{OfferingName: o.Offering, Domain: o.Domain}); free != nil && !free.Closed {
+			pool := *free
+			pool.Occupied = &model.Occupants{Priority: o.Priority, Idle: i < len(idle)}
+			pool.Available = o.Machines
+			pool.Cost += mostExpensive * occupiedFactor * float64(priorities)
+			if !pool.Occupied.Idle || !pool.Prepaid {
+				pool.LastResort = true
+				pool.Tier = 0
 			}
-			pools = append(pools, &pl)
+			pools = append(pools, &pool)
 		}
 	}
 	return pools
 }
 
-func setCost(pl *model.Pool, cost, nodePrice float64) {
-	pl.Price = mathutil.Price(cost)
-	pl.Prepaid = pricing.IsToken(cost, pl.Offering.Allocatable)
-	if pl.Prepaid {
-		pl.Price = cost // price would make all sizes equal
+func setCost(pool *model.Pool, cost, nodePrice float64) {
+	pool.Price = mathutil.Price(cost)
+	pool.Prepaid = pricing.IsToken(cost, pool.Offering.Allocatable)
+	if pool.Prepaid {
+		pool.Price = cost // mathutil.Price would make all sizes cost the same
 	}
-	pl.Cost = pl.Price + nodePrice
-	if pl.Avoided {
-		pl.Cost = avoidedFactor*pl.Price + nodePrice
+	pool.Cost = pool.Price + nodePrice
+	if pool.Avoided {
+		pool.Cost = avoidedFactor*pool.Price + nodePrice
 	}
 }
 
 // usedBy returns how much of the limit a node of the pool uses.
-func (l *Limit) usedBy(pl *model.Pool) float64 {
+func (l *Limit) usedBy(pool *model.Pool) float64 {
 	switch {
-	case l.Offering != "" && l.Offering != pl.Offering.Name:
+	case l.Offering != "" && l.Offering != pool.Offering.Name:
 		return 0
-	case slices.ContainsFunc(l.Requirements, pl.Fails):
+	case slices.ContainsFunc(l.Requirements, pool.Fails):
 		return 0
-	case l.Unit == UnitCapacity && pl.Offering.Capacity[l.Resource] > 0:
-		return float64(pl.Offering.Capacity[l.Resource])
+	case l.Unit == UnitCapacity && pool.Offering.Capacity[l.Resource] > 0:
+		return float64(pool.Offering.Capacity[l.Resource])
 	case l.Unit == UnitResource, l.Unit == UnitCapacity:
-		return float64(pl.Offering.Allocatable[l.Resource])
+		return float64(pool.Offering.Allocatable[l.Resource])
 	case l.Unit == UnitCost:
-		return pl.Price
+		return pool.Price
 	}
 	return 1
 }

@@ -31,12 +31,12 @@ func TestPodsAvoidDaemonSetsWithTheirHostPort(t *testing.T) {
 	expectedOnCheap.Expected = true
 	gang := need
 	gang.Profile.Group = &podneeds.Group{Name: "a/gang", MinCount: 3}
-	failed := Setback{Need: need.ID, HostPort: true}
+	failed := SchedulingBackoff{Need: need.ID, HostPort: true}
 	for _, test := range []struct {
 		rule     string
 		need     podneeds.Need
 		daemon   podneeds.Daemon
-		setbacks []Setback
+		backoffs []SchedulingBackoff
 		launches map[string]int
 		reason   string
 	}{
@@ -45,11 +45,11 @@ func TestPodsAvoidDaemonSetsWithTheirHostPort(t *testing.T) {
 		{"a DaemonSet on some nodes: others are launched", need, onCheap, nil, map[string]int{"dear": 3}, ""},
 		{"an expected DaemonSet: one node is tried", need, expected, nil, map[string]int{"cheap": 1}, port},
 		{"an expected DaemonSet: a gang gets all of its nodes", gang, expected, nil, map[string]int{"cheap": 3}, ""},
-		{"a gang is tried again after a pause", gang, podneeds.Daemon{}, []Setback{{Need: need.ID}}, map[string]int{"cheap": 3}, ""},
-		{"the node did not help: no further one", need, expected, []Setback{failed}, nil, port},
-		{"the node did not help: one without the DaemonSet", need, expectedOnCheap, []Setback{failed}, map[string]int{"dear": 1}, "one more is tried"},
+		{"a gang is tried again after a pause", gang, podneeds.Daemon{}, []SchedulingBackoff{{Need: need.ID}}, map[string]int{"cheap": 3}, ""},
+		{"the node did not help: no further one", need, expected, []SchedulingBackoff{failed}, nil, port},
+		{"the node did not help: one without the DaemonSet", need, expectedOnCheap, []SchedulingBackoff{failed}, map[string]int{"dear": 1}, "one more is tried"},
 		{"the node helped: the pods run", running, expected, nil, map[string]int{"cheap": 3}, ""},
-		{"the DaemonSet was deleted", need, podneeds.Daemon{}, []Setback{failed}, map[string]int{"cheap": 1}, "one more is tried"},
+		{"the DaemonSet was deleted", need, podneeds.Daemon{}, []SchedulingBackoff{failed}, map[string]int{"cheap": 1}, "one more is tried"},
 	} {
 		t.Run(test.rule, func(t *testing.T) {
 			var offerings []capacity.Offering
@@ -57,7 +57,7 @@ func TestPodsAvoidDaemonSetsWithTheirHostPort(t *testing.T) {
 				offerings = append(offerings, capacity.Offering{Name: name, Cost: float64(1 + i), Labels: map[string]string{"pool": name},
 					Allocatable: capacity.Resources{corev1.ResourceCPU: 16000}, Domains: []capacity.Domain{{Name: "a", Available: 9}}})
 			}
-			plan := Make(offerings, &Cluster{ID: "c", Needs: []podneeds.Need{test.need}, Daemons: []podneeds.Daemon{test.daemon}, Setbacks: test.setbacks})
+			plan := Make(offerings, &Cluster{ID: "c", Needs: []podneeds.Need{test.need}, Daemons: []podneeds.Daemon{test.daemon}, SchedulingBackoffs: test.backoffs})
 			launches := map[string]int{}
 			for _, l := range plan.Launches {
 				launches[l.Offering]++
@@ -73,34 +73,34 @@ func TestPodsAvoidDaemonSetsWithTheirHostPort(t *testing.T) {
 }
 
 // The pods were there before the DaemonSet. They keep the port and their nodes.
-func TestPodsThatHaveAHostPortKeepIt(t *testing.T) {
+func TestPodsThatHaveANodePortKeepIt(t *testing.T) {
 	need := podneeds.Need{Profile: podneeds.ProfileOfPod(builders.Pod("a", "p").Requests("cpu", "1").HostPort(80).Obj()), Count: 1}
 	need.ID = need.Profile.ID()
 	plan := Make(nil, &Cluster{ID: "c", Needs: []podneeds.Need{need}, Daemons: []podneeds.Daemon{{AntiAffinity: need.Profile.AntiAffinity}},
 		Machines: []Machine{{ID: "m", State: MachineActive, Allocatable: capacity.Resources{corev1.ResourceCPU: 16000}, Settled: true,
-			Allotment: Allotment{Pods: map[string]int32{need.ID: 1}}}}})
+			Assignment: Assignment{Pods: map[string]int32{need.ID: 1}}}}})
 	if v := plan.Verdicts[0]; v.Met != 1 || len(plan.Reclaims) > 0 {
 		t.Errorf("verdict %+v, reclaims %v; want the pod to stay", v, plan.Reclaims)
 	}
 }
 
 // The scheduler has had time to place the pods on the test node.
-func TestAHostPortOfAnExpectedDaemonSetCountsAfterAFailedNode(t *testing.T) {
+func TestANodePortOfAnExpectedDaemonSetCountsAfterAFailedNode(t *testing.T) {
 	need := podneeds.Need{Profile: podneeds.ProfileOfPod(builders.Pod("a", "p").Requests("cpu", "1").HostPort(80).Obj()), Count: 1, Pending: 1}
 	need.ID = need.Profile.ID()
 	for _, ports := range [][]podneeds.AntiAffinity{nil, need.Profile.AntiAffinity} {
 		plan := Make([]capacity.Offering{{Name: "node", Cost: 1, Allocatable: capacity.Resources{corev1.ResourceCPU: 16000},
 			Domains: []capacity.Domain{{Name: "a", Available: 9}}}},
-			&Cluster{ID: "c", Needs: []podneeds.Need{need}, Daemons: []podneeds.Daemon{{AntiAffinity: ports, Expected: true}}, Correct: true,
-				Standing: map[string]map[string]int32{"m": {}},
+			&Cluster{ID: "c", Needs: []podneeds.Need{need}, Daemons: []podneeds.Daemon{{AntiAffinity: ports, Expected: true}}, FollowRunningPods: true,
+				PodsByNode: map[string]map[string]int32{"m": {}},
 				Machines: []Machine{{ID: "m", Offering: "node", Domain: "a", State: MachineActive, Settled: true,
-					Allotment: Allotment{Pods: map[string]int32{need.ID: 1}}}}})
+					Assignment: Assignment{Pods: map[string]int32{need.ID: 1}}}}})
 		blamed := false
-		for _, b := range plan.Setbacks {
-			blamed = blamed || b.HostPort
+		for _, backoff := range plan.SchedulingBackoffs {
+			blamed = blamed || backoff.HostPort
 		}
 		if want := len(ports) > 0; blamed != want || (len(plan.Launches) == 0) != want {
-			t.Errorf("with ports %v: setbacks %+v, launches %v", ports, plan.Setbacks, plan.Launches)
+			t.Errorf("with ports %v: setbacks %+v, launches %v", ports, plan.SchedulingBackoffs, plan.Launches)
 		}
 	}
 }

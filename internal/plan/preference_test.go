@@ -83,11 +83,11 @@ func TestConsolidationRespectsPreferences(t *testing.T) {
 				need := preferring(32)
 				need.Pending = 0
 				c := &Cluster{ID: "c", PreferenceShare: test.share, Consolidate: true,
-					Standing: map[string]map[string]int32{"m0": {need.ID: 16}, "m1": {need.ID: 16}, "idle": {}}}
+					PodsByNode: map[string]map[string]int32{"m0": {need.ID: 16}, "m1": {need.ID: 16}, "idle": {}}}
 				offerings := append([]capacity.Offering{archOffering(test.from, 1.4)}, test.to...)
 				machine := func(id string, o *capacity.Offering) {
 					c.Machines = append(c.Machines, Machine{ID: id, Offering: o.Name, Domain: "a", State: MachineActive, Settled: true,
-						Cost: o.Cost, Labels: o.Labels, Allocatable: o.Allocatable, Allotment: Allotment{Pods: c.Standing[id]}})
+						Cost: o.Cost, Labels: o.Labels, Allocatable: o.Allocatable, Assignment: Assignment{Pods: c.PodsByNode[id]}})
 				}
 				machine("m0", &offerings[0])
 				machine("m1", &offerings[0])
@@ -102,7 +102,7 @@ func TestConsolidationRespectsPreferences(t *testing.T) {
 				c.Needs = []podneeds.Need{need}
 				plan := Make(offerings, c)
 				for _, id := range []string{"m0", "m1"} {
-					if got := plan.Allotments[id].Leaving; got != (test.want != "") {
+					if got := plan.Assignments[id].Leaving; got != (test.want != "") {
 						t.Errorf("%s leaves: %v, want the pods on %q", id, got, test.want)
 					}
 				}

@@ -20,7 +20,7 @@ type preparation struct {
 	in *Cluster
 }
 
-// prepare returns the problem with some of the cluster's needs as its demands. machines is the result of translate.
+// prepare returns the problem for some of the cluster's needs. machines is the result of modelMachines.
 func prepare(offerings []capacity.Offering, in *Cluster, machines []model.Machine, needs []podneeds.Need) preparation {
 	p := preparation{Problem: model.NewProblem(newResourceSpace(offerings, in), limitsOf(in)), in: in}
 	p.CorePrice = corePrice(offerings)
@@ -29,7 +29,7 @@ func prepare(offerings []capacity.Offering, in *Cluster, machines []model.Machin
 	p.PreferenceShare = in.PreferenceShare
 	p.Growth = in.Growth
 	largest := p.addPools(offerings)
-	p.AddDemands(needs, largest, in.hasTried)
+	p.AddNeeds(needs, largest, in.hasTried)
 	shapes := p.ListPools(in.Daemons, len(offerings), p.capacityOf)
 	p.addMachines(machines, shapes)
 	p.Finish(shapes)
@@ -49,36 +49,39 @@ func limitsOf(in *Cluster) []model.Limit {
 
 // hasTried reports whether the scheduler has had a node for pods of a need.
 func (c *Cluster) hasTried(need string) bool {
-	return slices.ContainsFunc(c.Setbacks, func(b Setback) bool { return b.Need == need }) ||
-		slices.ContainsFunc(c.Machines, func(m Machine) bool { return m.Settled && m.Allotment.Pods[need] > 0 })
+	return slices.ContainsFunc(c.SchedulingBackoffs, func(backoff SchedulingBackoff) bool { return backoff.Need == need }) ||
+		slices.ContainsFunc(c.Machines, func(m Machine) bool { return m.Settled && m.Assignment.Pods[need] > 0 })
 }
 
-var machineStates = map[MachineState]model.MachineState{MachineActive: model.StateActive, MachineInFlight: model.StateInFlight, MachineReclaiming: model.StateReclaiming}
+var machineStates = map[MachineState]model.MachineState{MachineActive: model.StateActive, MachineInFlight: model.StateInFlight,
+	MachineReclaiming: model.StateReclaiming}
 
-// translate returns the machines with their parts of the survey.
-func (c *Cluster) translate(machines []Machine) []model.Machine {
+// modelMachines translates machines for the model, each with its running pods.
+func (c *Cluster) modelMachines(machines []Machine) []model.Machine {
 	out := make([]model.Machine, len(machines))
 	for i := range machines {
 		m := &machines[i]
-		running, surveyed := c.Standing[m.ID]
+		running, surveyed := c.PodsByNode[m.ID]
 		out[i] = model.Machine{
-			Index: i, ID: m.ID, Group: m.Group, At: model.PoolName{OfferingName: m.Offering, Domain: m.Domain}, Labels: m.Labels, State: machineStates[m.State],
+			Index: i, ID: m.ID, Group: m.Group, PoolName: model.PoolName{OfferingName: m.Offering,
+				Domain: m.Domain}, Labels: m.Labels, State: machineStates[m.State],
 			Settled: m.Settled, Reused: m.Reused, Unschedulable: m.Unschedulable, ReclaimRefused: m.ReclaimRefused, NoMerge: m.NoMerge,
-			Planned: m.Allotment.Pods, Running: running, RunningDemands: running, Surveyed: surveyed, Replicas: c.Replicas[m.ID],
+			Planned: m.Assignment.Pods, Running: running, RunningToPlan: running, RunningKnown: surveyed, Replicas: c.Replicas[m.ID],
 		}
 	}
 	return out
 }
 
-// countDrained counts the nodes without pods that are going. The survey also has the machines that are being replaced or terminated.
+// countDrained counts the nodes that are being removed, and have no pods. PodsByNode also has the machines that are being replaced or terminated.
 func (c *Cluster) countDrained(machines []model.Machine) (drained int) {
-	for _, pods := range c.Standing {
+	for _, pods := range c.PodsByNode {
 		if len(pods) == 0 {
 			drained++
 		}
 	}
 	for i := range machines {
-		if m := &machines[i]; m.Surveyed && len(m.Running) == 0 && m.State != model.StateReclaiming {
+		m := &machines[i]
+		if m.RunningKnown && len(m.Running) == 0 && m.State != model.StateReclaiming {
 			drained--
 		}
 	}
@@ -86,13 +89,13 @@ func (c *Cluster) countDrained(machines []model.Machine) (drained int) {
 }
 
 func (p preparation) addMachines(machines []model.Machine, shapes *model.Shapes) {
-	p.Replaced = p.in.translate(p.in.Replaced)
+	p.Replaced = p.in.modelMachines(p.in.Replaced)
 	p.Drained = p.in.countDrained(machines)
-	p.Machines = make([]model.Node, len(machines))
+	p.Machines = make([]model.NodeSpec, len(machines))
 	for i := range p.Machines {
 		p.Machines[i].Machine = &machines[i]
 	}
-	slices.SortStableFunc(p.Machines, func(a, b model.Node) int {
+	slices.SortStableFunc(p.Machines, func(a, b model.NodeSpec) int {
 		return cmp.Or(cmp.Compare(a.State(), b.State()), cmp.Compare(a.Machine.ID, b.Machine.ID))
 	})
 	var labels []map[string]string
@@ -101,16 +104,16 @@ func (p preparation) addMachines(machines []model.Machine, shapes *model.Shapes)
 		n := &p.Machines[i]
 		m := &p.in.Machines[n.Machine.Index]
 		capacity := model.Vector(nil)
-		n.Pool = p.Offered(n.At())
+		n.Pool = p.PoolByName(n.PoolName())
 		n.Zone = p.ZoneOf(m.Labels)
 		labels = labels[:0]
 		n.Cost = p.costOf(m, n.Pool)
 		n.Prepaid = pricing.IsToken(m.Cost, m.Allocatable)
-		if pl := n.Pool; pl != nil {
-			n.Tier = pl.MachineTier
-			n.Prepaid = pl.Prepaid
-			capacity = pl.Shape.Capacity
-			labels = p.in.withoutUnconfirmed(pl.AppendMachineLabels(labels, m.Labels))
+		if pool := n.Pool; pool != nil {
+			n.Tier = pool.MachineTier
+			n.Prepaid = pool.Prepaid
+			capacity = pool.Shape.Capacity
+			labels = p.in.withoutUnconfirmed(pool.AppendMachineLabels(labels, m.Labels))
 		}
 		labels = append(labels, m.Labels)
 		if m.Labels[model.HostnameKey] == "" {
@@ -124,15 +127,15 @@ func (p preparation) addMachines(machines []model.Machine, shapes *model.Shapes)
 	}
 }
 
-// costOf returns the cost of a machine. If neither it nor a pool has a price, it is estimated from that of a core.
-func (p preparation) costOf(m *Machine, pl *model.Pool) float64 {
+// costOf returns the cost of a machine. If neither the machine nor its pool has a price, the cost is estimated from its cores.
+func (p preparation) costOf(m *Machine, pool *model.Pool) float64 {
 	switch {
-	case pl == nil:
+	case pool == nil:
 		return mathutil.Price(cmp.Or(m.Cost, p.CorePrice*model.CoresOf(m.Allocatable))) + p.NodePrice
-	case pl.Offering.Spot || pl.Price != mathutil.Price(pl.Offering.Cost):
-		return pl.Price + p.NodePrice // Machine.Cost may be an earlier price, or that of another domain
+	case pool.Offering.Spot || pool.Price != mathutil.Price(pool.Offering.Cost):
+		return pool.Price + p.NodePrice // Machine.Cost may be an earlier price, or the price in another domain
 	}
-	return max(mathutil.Price(m.Cost), pl.Price+p.NodePrice)
+	return max(mathutil.Price(m.Cost), pool.Price+p.NodePrice)
 }
 
 // nodePrice returns the cost of a node besides its offering's price; by default corePrice. It covers the

@@ -194,9 +194,9 @@ func wantIdle(t *rapid.T, f *fleet, when string) {
 	}
 }
 
-// TestPlanAtConstantDemand: after one plan nothing changes any more, neither while machines are on their way nor when they
+// TestPlanAtConstantNeed: after one plan nothing changes any more, neither while machines are on their way nor when they
 // are Ready. After a change of demand or a loss, machines become free within a few plans, and then nothing changes again.
-func TestPlanAtConstantDemand(t *testing.T) {
+func TestPlanAtConstantNeed(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		f := drawFleet(t)
 		pass(t, f)

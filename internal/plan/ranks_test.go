@@ -40,15 +40,15 @@ func needOfPods(pod *builders.PodBuilder, count int32) podneeds.Need {
 func podsByOffering(p *Plan, need string) map[string]int32 {
 	pods := map[string]int32{}
 	for _, l := range p.Launches {
-		if n := l.Allotment.Pods[need]; n > 0 {
+		if n := l.Assignment.Pods[need]; n > 0 {
 			pods[l.Offering] += n
 		}
 	}
 	return pods
 }
 
-// waysToRankOnDemandFirst each return a pod that ranks the first offering above the second, which is spot.
-var waysToRankOnDemandFirst = map[string]func(spot *capacity.Offering) *builders.PodBuilder{
+// waysToRankOnNeedFirst each return a pod that ranks the first offering above the second, which is spot.
+var waysToRankOnNeedFirst = map[string]func(spot *capacity.Offering) *builders.PodBuilder{
 	"a soft taint": func(spot *capacity.Offering) *builders.PodBuilder {
 		spot.Taints = []corev1.Taint{{Key: "spot", Effect: corev1.TaintEffectPreferNoSchedule}}
 		return oneCorePod()
@@ -109,7 +109,7 @@ func TestTheHighestRankWithStockIsLaunchedAtAnyPrice(t *testing.T) {
 			c.Occupied = []Occupied{{Offering: "on-demand", Domain: "a", Priority: -1, Machines: 5}}
 		}, map[string]int32{"spot": 4}},
 	} {
-		for way, pod := range waysToRankOnDemandFirst {
+		for way, pod := range waysToRankOnNeedFirst {
 			for _, ignoresPlans := range []bool{false, true} {
 				offerings := []capacity.Offering{kindOffering("on-demand", 10, 100), kindOffering("spot", 1, 100)}
 				c := &Cluster{ID: "c", Needs: []podneeds.Need{needOfPods(pod(&offerings[1]), 4)}, PreferenceShare: 0.05, IgnoresPlans: ignoresPlans}
@@ -123,7 +123,7 @@ func TestTheHighestRankWithStockIsLaunchedAtAnyPrice(t *testing.T) {
 }
 
 func TestWhichWishOfAPodComesFirst(t *testing.T) {
-	onDemand := labelIs(capacityType, "on-demand")
+	onNeed := labelIs(capacityType, "on-demand")
 	spot := labelIs(capacityType, "spot")
 	for _, test := range []struct {
 		rule    string
@@ -132,11 +132,11 @@ func TestWhichWishOfAPodComesFirst(t *testing.T) {
 		want    string
 	}{
 		{"a tolerated soft taint does not count", oneCorePod().Tolerates("soft", corev1.TaintEffectPreferNoSchedule), "spot", "spot"},
-		{"a soft taint comes before a preference", oneCorePod().PrefersNodes(100, onDemand), "on-demand", "spot"},
-		{"a preference for on-demand comes before the terms", oneCorePod().NodeAffinity(spot).NodeAffinity(onDemand).PrefersNodes(1, onDemand), "", "on-demand"},
-		{"spot is the first term", oneCorePod().NodeAffinity(spot).NodeAffinity(onDemand), "", "spot"},
-		{"spot weighs more than on-demand", oneCorePod().PrefersNodes(100, spot).PrefersNodes(50, onDemand), "", "spot"},
-		{"on-demand is the second preference", oneCorePod().PrefersNodes(100, labelIs("disk", "tape")).PrefersNodes(50, onDemand), "", "on-demand"},
+		{"a soft taint comes before a preference", oneCorePod().PrefersNodes(100, onNeed), "on-demand", "spot"},
+		{"a preference for on-demand comes before the terms", oneCorePod().NodeAffinity(spot).NodeAffinity(onNeed).PrefersNodes(1, onNeed), "", "on-demand"},
+		{"spot is the first term", oneCorePod().NodeAffinity(spot).NodeAffinity(onNeed), "", "spot"},
+		{"spot weighs more than on-demand", oneCorePod().PrefersNodes(100, spot).PrefersNodes(50, onNeed), "", "spot"},
+		{"on-demand is the second preference", oneCorePod().PrefersNodes(100, labelIs("disk", "tape")).PrefersNodes(50, onNeed), "", "on-demand"},
 	} {
 		offerings := []capacity.Offering{kindOffering("on-demand", 10, 100), kindOffering("spot", 1, 100)}
 		for i := range offerings {
@@ -191,31 +191,31 @@ func TestAPreferenceThatOrdinaryNodesMeetGetsNoBareMetal(t *testing.T) {
 // runOn adds a settled machine with pods of the first need.
 func runOn(c *Cluster, id string, o *capacity.Offering, pods int32) {
 	running := map[string]int32{c.Needs[0].ID: pods}
-	c.Standing[id] = running
+	c.PodsByNode[id] = running
 	c.Needs[0].Count += pods
 	c.Machines = append(c.Machines, Machine{ID: id, Offering: o.Name, Domain: "a", State: MachineActive, Settled: true, Cost: o.Cost,
-		Labels: o.Labels, Taints: o.Taints, Allocatable: o.Allocatable, Allotment: Allotment{Pods: running}})
+		Labels: o.Labels, Taints: o.Taints, Allocatable: o.Allocatable, Assignment: Assignment{Pods: running}})
 }
 
 func TestASavingLowersNoRank(t *testing.T) {
 	for _, test := range []struct {
-		rule           string
-		onDemand, spot []int32 // the pods of each machine
-		stock          int32
-		leave          int
+		rule         string
+		onNeed, spot []int32 // the pods of each machine
+		stock        int32
+		leave        int
 	}{
-		{rule: "a new spot node is cheaper", onDemand: []int32{4, 4}, stock: 9},
-		{rule: "on-demand is sold out", onDemand: []int32{4, 1}},
-		{rule: "the pod on spot moves up", onDemand: []int32{3}, spot: []int32{1}, stock: 9, leave: 1},
-		{rule: "machines of both ranks have room", onDemand: []int32{1, 2}, spot: []int32{3}, stock: 9, leave: 1},
+		{rule: "a new spot node is cheaper", onNeed: []int32{4, 4}, stock: 9},
+		{rule: "on-demand is sold out", onNeed: []int32{4, 1}},
+		{rule: "the pod on spot moves up", onNeed: []int32{3}, spot: []int32{1}, stock: 9, leave: 1},
+		{rule: "machines of both ranks have room", onNeed: []int32{1, 2}, spot: []int32{3}, stock: 9, leave: 1},
 		{rule: "spot machines still share their pods", spot: []int32{1, 2}, stock: 9, leave: 1},
 	} {
-		for way, pod := range waysToRankOnDemandFirst {
+		for way, pod := range waysToRankOnNeedFirst {
 			offerings := []capacity.Offering{kindOffering("on-demand", 10, test.stock), kindOffering("spot", 1, 9)}
 			c := &Cluster{ID: "c", Needs: []podneeds.Need{needOfPods(pod(&offerings[1]), 0)}, Consolidate: true,
-				Review: &Review{Merge: true, EvictionPrice: new(0.0)}, Standing: map[string]map[string]int32{}}
+				Search: &SearchOptions{Merge: true, EvictionPrice: new(0.0)}, PodsByNode: map[string]map[string]int32{}}
 			onSpot := int32(0)
-			for i, pods := range test.onDemand {
+			for i, pods := range test.onNeed {
 				runOn(c, "on-demand-"+string(rune('0'+i)), &offerings[0], pods)
 			}
 			for i, pods := range test.spot {
@@ -225,11 +225,11 @@ func TestASavingLowersNoRank(t *testing.T) {
 			made := Make(offerings, c)
 			leave := 0
 			for _, m := range c.Machines {
-				if made.Allotments[m.ID].Leaving {
+				if made.Assignments[m.ID].Leaving {
 					leave++
 				}
 				if m.Offering == "spot" {
-					onSpot -= made.Allotments[m.ID].Pods[c.Needs[0].ID]
+					onSpot -= made.Assignments[m.ID].Pods[c.Needs[0].ID]
 				}
 			}
 			if leave != test.leave || len(made.Launches) > 0 || onSpot < 0 {
@@ -240,18 +240,18 @@ func TestASavingLowersNoRank(t *testing.T) {
 }
 
 func TestFreeRoomOfALowerRankIsOnlyForPendingPods(t *testing.T) {
-	for way, pod := range waysToRankOnDemandFirst {
+	for way, pod := range waysToRankOnNeedFirst {
 		for _, pending := range []bool{true, false} {
 			offerings := []capacity.Offering{kindOffering("on-demand", 10, 9), kindOffering("spot", 1, 9)}
 			other := needOfPods(oneCorePod().Requests("cpu", "2").Tolerates("spot", ""), 0)
 			need := needOfPods(pod(&offerings[1]), 2)
-			c := &Cluster{ID: "c", Needs: []podneeds.Need{other, need}, Standing: map[string]map[string]int32{}}
+			c := &Cluster{ID: "c", Needs: []podneeds.Need{other, need}, PodsByNode: map[string]map[string]int32{}}
 			runOn(c, "spot", &offerings[1], 1)
 			want := map[string]int32{}
 			if !pending {
 				c.Needs[1].Pending = 0
 				c.Replaced = []Machine{{ID: "expired", Labels: offerings[0].Labels}}
-				c.Standing["expired"] = map[string]int32{need.ID: 2}
+				c.PodsByNode["expired"] = map[string]int32{need.ID: 2}
 				want["on-demand"] = 2
 			}
 			if got := podsByOffering(new(Make(offerings, c)), need.ID); !maps.Equal(got, want) {

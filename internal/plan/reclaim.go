@@ -10,118 +10,154 @@ import (
 	"github.com/drover-sh/drover/internal/plan/model"
 )
 
-// reclaimSurplus adds reclaims for machines without pods, and cancels those on their way. Offerings that the plan launches
-// are not reclaimed at the same time, except machines that a consolidation vacates. Trials stay until their result is known.
-func reclaimSurplus(p *placer, plan *Plan) {
-	launched := map[string]bool{}
-	chosen := map[model.PoolName]bool{} // the plan has selected certain machines
-	moves := map[model.PoolName]bool{}  // the surplus includes one of them
-	waits := false                      // machines that pods will move to are not Ready yet
-	// The machines that were launched for a consolidation stay until it ends, as the scheduler may not pack the last pods as planned.
-	moving := slices.ContainsFunc(p.Hosts[:len(p.Machines)], func(h *model.Host) bool { return h.Reclaiming() && len(h.Machine.Running) > 0 })
-	awaitsPods := func(h *model.Host) bool { return moving && h.Keeps == 1 && h.Active() && !h.Leaving }
-	empty := emptyMachines(p.Placement, func(h *model.Host) bool { return h.Pods == 0 && !h.Machine.ReclaimRefused && !awaitsPods(h) })
-	for _, h := range p.Hosts {
-		waits = waits || (h.Keeps > 0 && h.State() == model.StateInFlight)
-		if h.Added() {
-			// Pods that stay pending may be those that a consolidation has moved.
-			waits = waits || len(h.Trial) > 0 || h.Has(func(d *model.Demand) bool { return p.TallyOf(d).Unused })
-			launched[h.Pool.OfferingName] = true
-		} else if h.Leaving {
-			chosen[h.At()] = true
+// reclaimSurplus adds reclaims for the Active machines without pods, and cancels the starting ones. It does not reclaim machines of an offering that
+// the plan launches, unless a consolidation vacates them. Trials stay until their result is known.
+func (p *planner) reclaimSurplus(plan *Plan) {
+	machines := p.Nodes[:len(p.Machines)]
+	// The machines that were launched for a consolidation stay until it ends, because the scheduler may not pack the last pods as planned.
+	podsMove := slices.ContainsFunc(machines, func(node *model.Node) bool { return node.Reclaiming() && len(node.Machine.Running) > 0 })
+	awaitsPods := func(node *model.Node) bool {
+		return podsMove && node.TargetUsage == model.NewTargetUsage && node.Active() && !node.Leaving
+	}
+	empty := emptyMachines(p.Placement, func(node *model.Node) bool {
+		return node.Pods == 0 && !node.Machine.ReclaimRefused && !awaitsPods(node)
+	})
+	drainsMustWait := slices.ContainsFunc(p.Nodes, p.delaysDrains)
+	launchedOfferings := map[string]bool{}
+	for _, node := range p.NewNodes() {
+		launchedOfferings[node.Pool.OfferingName] = true
+	}
+	consolidatedPools := map[model.PoolName]bool{}
+	for _, node := range machines {
+		if node.Leaving {
+			consolidatedPools[node.PoolName()] = true
 		}
 	}
-	surplus := map[model.PoolName][]string{}
-	candidates := map[model.PoolName][]string{}
-	active := map[model.PoolName]int{}
-	saving := map[model.PoolName]float64{}
-	for _, h := range p.Hosts[:len(p.Machines)] {
-		m := p.machineOf(h)
-		at := h.At()
-		if len(h.Trial) > 0 || (h.Pods == 0 && awaitsPods(h)) {
-			plan.NeedsStanding = true
+	pools := map[model.PoolName]*poolSurplus{}
+	for _, node := range machines {
+		m := p.machineOf(node)
+		if len(node.TrialFor) > 0 || (node.Pods == 0 && awaitsPods(node)) {
+			plan.NeedsPodsByNode = true
 			continue
 		}
-		if (launched[m.Offering] && !h.Leaving) || m.State == MachineReclaiming {
+		if (launchedOfferings[m.Offering] && !node.Leaving) || m.State == MachineReclaiming {
 			continue
 		}
-		free := h.Pods == 0
-		if free && h.Active() {
-			free = (h.Keeps == 0 || !keepsMovedPods(p.Problem, h)) && !evictsUnpaid(p, h)
-			plan.NeedsStanding = true
+		isSurplus := node.Pods == 0
+		if isSurplus && node.Active() {
+			isSurplus = (node.TargetUsage == 0 || !keepsMovedPods(p.Problem, node)) && !wouldEvictWithoutSavings(p.placer, node)
+			plan.NeedsPodsByNode = true
 		}
 		if m.State == MachineInFlight {
-			if free && !p.in.Held {
+			if isSurplus && !p.in.Held {
 				plan.Cancel = append(plan.Cancel, m.ID)
 			}
 			continue
 		}
-		active[at]++
-		if (!free && (chosen[at] || h.Keeps > 0)) || (h.Leaving && (waits || mayMoveTo(p.Placement, h, empty))) {
+		pool := pools[node.PoolName()]
+		if pool == nil {
+			pool = &poolSurplus{}
+			pools[node.PoolName()] = pool
+		}
+		pool.active++
+		// The cluster may choose a machine with pods instead of a surplus one, unless a consolidation depends on that choice.
+		mustStay := !isSurplus && (consolidatedPools[node.PoolName()] || node.TargetUsage > 0)
+		if mustStay || (node.Leaving && (drainsMustWait || mayMoveTo(p.Placement, node, empty))) {
 			continue
 		}
-		candidates[at] = append(candidates[at], m.ID)
-		if free {
-			surplus[at] = append(surplus[at], m.ID)
-			moves[at] = moves[at] || h.Leaving
-			saving[at] += savingOf(p, h)
+		pool.candidates = append(pool.candidates, m.ID)
+		if isSurplus {
+			pool.surplus = append(pool.surplus, m.ID)
+			pool.movesPods = pool.movesPods || node.Leaving
+			pool.savings += p.savingsOf(node)
 		}
 	}
-	for _, at := range slices.SortedFunc(maps.Keys(surplus), model.PoolName.Compare) {
-		set := ReclaimSet{
-			Offering: at.OfferingName, Domain: at.Domain,
-			Candidates: candidates[at], Surplus: surplus[at], Count: int32(len(surplus[at])),
-			Reason: fmt.Sprintf("no pod needs %d of %d machines", len(surplus[at]), active[at]), Cause: capacity.RemovalSurplus,
-			Saving: saving[at] / float64(len(surplus[at])),
+	for _, at := range slices.SortedFunc(maps.Keys(pools), model.PoolName.Compare) {
+		if len(pools[at].surplus) > 0 {
+			p.addReclaim(plan, at, pools[at])
 		}
-		if moves[at] {
-			set.Cause = capacity.RemovalConsolidated
-			set.Targets = targets(p, set.Surplus)
-			set.Reason = fmt.Sprintf("moving the pods off %d of %d machines costs less", len(surplus[at]), active[at])
-		}
-		if !p.in.Held {
-			plan.Reclaims = append(plan.Reclaims, set)
-			continue
-		}
-		set.Reason += "; held"
-		if p.in.HeldReason != "" {
-			set.Reason += ": " + p.in.HeldReason
-		}
-		plan.Withheld = append(plan.Withheld, set)
 	}
 }
 
-// evictsUnpaid reports whether pods run on a machine without planned pods, although no consolidation has paid for their eviction.
-func evictsUnpaid(p *placer, h *model.Host) bool { return !h.Leaving && p.priceOfEvicting(h) > 0 }
+// poolSurplus collects the Active machines of a pool for a ReclaimSet.
+type poolSurplus struct {
+	active              int
+	candidates, surplus []string
+	// movesPods is true if a consolidation vacates one of the surplus machines.
+	movesPods bool
+	// savings is the sum for the surplus machines.
+	savings float64
+}
 
-// targets returns the planned pods of the machines that have a free place for a need whose pods run on one of the sources.
-func targets(p *placer, sources []string) map[string]map[string]int32 {
+// delaysDrains reports whether the drains of a consolidation have to wait for the node: it is a target that is not Ready yet, or it is launched for
+// pods that stay pending. These may be pods that the consolidation has evicted.
+func (p *planner) delaysDrains(node *model.Node) bool {
+	if node.TargetUsage > 0 && node.State() == model.StateInFlight {
+		return true
+	}
+	staysPending := func(need *model.Need) bool { return p.StateOf(need).PlacesUnused }
+	return node.IsNew() && (len(node.TrialFor) > 0 || node.HasNeed(staysPending))
+}
+
+// addReclaim adds the ReclaimSet of a pool to Plan.Reclaims, or to Plan.Withheld if the cluster is held.
+func (p *planner) addReclaim(plan *Plan, at model.PoolName, pool *poolSurplus) {
+	set := ReclaimSet{
+		Offering: at.OfferingName, Domain: at.Domain,
+		Candidates: pool.candidates, Surplus: pool.surplus, Count: int32(len(pool.surplus)),
+		Reason: fmt.Sprintf("no pod needs %d of %d machines", len(pool.surplus), pool.active), Cause: capacity.RemovalSurplus,
+		Savings: pool.savings / float64(len(pool.surplus)),
+	}
+	if pool.movesPods {
+		set.Cause = capacity.RemovalConsolidated
+		set.Targets = consolidationTargets(p.placer, set.Surplus)
+		set.Reason = fmt.Sprintf("moving the pods off %d of %d machines costs less", len(pool.surplus), pool.active)
+	}
+	if !p.in.Held {
+		plan.Reclaims = append(plan.Reclaims, set)
+		return
+	}
+	set.Reason += "; held"
+	if p.in.HeldReason != "" {
+		set.Reason += ": " + p.in.HeldReason
+	}
+	plan.Withheld = append(plan.Withheld, set)
+}
+
+// wouldEvictWithoutSavings reports whether pods still run on a machine without planned pods, although no consolidation has justified their eviction.
+func wouldEvictWithoutSavings(p *placer, node *model.Node) bool {
+	return !node.Leaving && p.evictionPriceOf(node) > 0
+}
+
+// consolidationTargets returns the planned pods of each machine that has an open place for a pod of the vacated machines.
+func consolidationTargets(p *placer, vacated []string) map[string]map[string]int32 {
 	moving := map[string]int32{}
 	out := map[string]map[string]int32{}
-	for _, id := range sources {
-		maps.Copy(moving, p.in.Standing[id])
+	for _, id := range vacated {
+		maps.Copy(moving, p.in.PodsByNode[id])
 	}
-	awaited := func(l model.Load) bool { return l.Pods > l.Running() && moving[l.Demand.ID] > 0 }
-	for _, h := range p.Hosts[:len(p.Machines)] {
-		if slices.ContainsFunc(h.Loads, awaited) {
-			out[h.Machine.ID] = p.plannedPods(h)
+	awaited := func(count model.PodCount) bool { return count.Pods > count.Running() && moving[count.Need.ID] > 0 }
+	for _, node := range p.Nodes[:len(p.Machines)] {
+		if slices.ContainsFunc(node.PodCounts, awaited) {
+			out[node.Machine.ID] = p.plannedPods(node)
 		}
 	}
 	return out
 }
 
-// keepsMovedPods reports whether pods that a consolidation has moved to the machine still run there, although the plan has them elsewhere
-// now. They stay until the machine has lost enough of its pods. If it is unknown which pods run there, a later plan decides.
-func keepsMovedPods(p *model.Problem, h *model.Host) bool {
-	pods := h.Machine.Running
-	known := h.Machine.Surveyed
-	worth := 0.0
+// keepsMovedPods reports whether pods that a consolidation has moved to the machine still run there, although the plan has them elsewhere now. They
+// stay until the machine has lost enough of its pods. If its running pods are unknown, a later plan decides.
+func keepsMovedPods(p *model.Problem, node *model.Node) bool {
+	if !node.Machine.RunningKnown {
+		return true
+	}
+	pods := node.Machine.Running
+	minCost := 0.0
 	for _, id := range mathutil.SortedKeys(pods) {
-		d := p.ByID[id]
-		if d == nil {
+		need := p.ByID[id]
+		if need == nil {
 			return true // the pod must not move
 		}
-		worth += float64(pods[id]) * d.PriceOn(h)
+		minCost += float64(pods[id]) * need.MinCostOn(node)
 	}
-	return !known || (len(pods) > 0 && !lostEnough(h, usedBy(h, worth)))
+	return len(pods) > 0 && !hasLostEnoughPods(node, targetUsageOf(node, minCost))
 }

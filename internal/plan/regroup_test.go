@@ -55,7 +55,7 @@ func requiring(key, value string) func(*podneeds.Need) {
 func launchedFor(p plan.Plan, need string) (nodes, zones int) {
 	domains := sets.New[string]()
 	for _, l := range p.Launches {
-		if l.Allotment.Pods[need] > 0 {
+		if l.Assignment.Pods[need] > 0 {
 			domains.Insert(l.Domain)
 			nodes++
 		}
@@ -63,7 +63,7 @@ func launchedFor(p plan.Plan, need string) (nodes, zones int) {
 	return nodes, domains.Len()
 }
 
-func TestServicesWithAHostRuleShareNodesInSeveralZones(t *testing.T) {
+func TestServicesWithANodeRuleShareNodesInSeveralZones(t *testing.T) {
 	for _, ignoresPlans := range []bool{false, true} {
 		needs := pendingServices("s", 15, 3, oneOnEachNode)
 		p := plan.Make(linearSizes(), &plan.Cluster{Needs: needs, IgnoresPlans: ignoresPlans})
@@ -185,7 +185,7 @@ func TestPodsThatNoOfferingAcceptsDoNotUseUpTheSearchForLargerNodes(t *testing.T
 	}
 }
 
-func TestAServiceThatIsDearToSpreadKeepsNoOtherOnOneNode(t *testing.T) {
+func TestAServiceThatIsExpensiveToSpreadKeepsNoOtherOnOneNode(t *testing.T) {
 	offerings := linearSizes()
 	for _, o := range offerings {
 		o.Labels["pool"] = "shared"
@@ -194,8 +194,8 @@ func TestAServiceThatIsDearToSpreadKeepsNoOtherOnOneNode(t *testing.T) {
 	large := cpuOffering("large", 16, 16, 10, 10)
 	large.Labels["pool"] = "own"
 	cheap := pendingServices("s", 8, 4, softlyOverZones, requiring("pool", "shared"))
-	dear := pendingServices("dear", 1, 2, softlyOverZones, requiring("pool", "own"))
-	p := plan.Make(append(offerings, large), &plan.Cluster{Needs: slices.Concat(cheap, dear), PreferenceShare: 0.05})
+	expensive := pendingServices("dear", 1, 2, softlyOverZones, requiring("pool", "own"))
+	p := plan.Make(append(offerings, large), &plan.Cluster{Needs: slices.Concat(cheap, expensive), PreferenceShare: 0.05})
 	for _, n := range cheap {
 		if _, zones := launchedFor(p, n.ID); zones < 2 {
 			t.Errorf("%s has %d zone", n.ID, zones)

@@ -47,18 +47,18 @@ func TestReplacedNodesReturnToTheStock(t *testing.T) {
 	c.Needs = append(c.Needs, podneeds.Need{ID: "spread", Count: 1, Pending: 1, Profile: podneeds.Profile{Priority: -1,
 		Resources: capacity.Resources{"cpu": 4000}, Spread: []podneeds.Spread{{TopologyKey: model.HostnameKey, MinDomains: 200}}}})
 	p := plannerFor(offerings, c)
-	p.serve()
+	p.placeUnits()
 	zones := map[string]int{}
 	left := int32(0)
 	added := int32(0)
 	for _, stock := range p.Stock {
 		left += stock
 	}
-	for _, h := range p.Hosts {
-		if h.Machine == nil {
+	for _, node := range p.Nodes {
+		if node.Machine == nil {
 			added++
 		}
-		zones[p.Zones[h.Zone]]++
+		zones[p.Zones[node.Zone]]++
 	}
 	if left+added != 900 {
 		t.Errorf("%d nodes are added and %d are left, want 900 together", added, left)
@@ -74,9 +74,9 @@ func TestCheaperNodesKeepASoftSpread(t *testing.T) {
 		c.Needs[i].Profile.Spread = []podneeds.Spread{{TopologyKey: corev1.LabelTopologyZone, MaxSkew: 1, WhenUnsatisfiable: corev1.ScheduleAnyway}}
 	}
 	p := plannerFor(offerings, c)
-	p.serve()
-	for _, d := range p.Demands {
-		if pods := p.TallyOf(d).Counts[corev1.LabelTopologyZone]; pods["a"] != 8 || pods["b"] != 8 || pods["c"] != 8 {
+	p.placeUnits()
+	for _, need := range p.Needs {
+		if pods := p.StateOf(need).Counts[corev1.LabelTopologyZone]; pods["a"] != 8 || pods["b"] != 8 || pods["c"] != 8 {
 			t.Errorf("the zones have %v pods, want 8 in each", pods)
 		}
 	}

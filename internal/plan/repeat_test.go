@@ -39,7 +39,7 @@ func inputs(seed, plans int) iter.Seq[input] {
 				h.reclaim(r)
 			}
 			for i := range h.clusters {
-				h.changeDemand(&h.clusters[i])
+				h.changeNeed(&h.clusters[i])
 				h.schedule(&h.clusters[i])
 			}
 		}
@@ -102,7 +102,7 @@ func (h history) reclaim(r plan.ReclaimSet) {
 	}
 }
 
-func (h history) changeDemand(c *plan.Cluster) {
+func (h history) changeNeed(c *plan.Cluster) {
 	for i := range c.Needs {
 		if n := &c.Needs[i]; h.oneIn(6) {
 			n.Count = h.Int31n(n.Count + 8)
@@ -119,7 +119,7 @@ func (h history) changeDemand(c *plan.Cluster) {
 		}[h.Intn(4)])
 	}
 	c.Held = h.oneIn(10)
-	c.Correct = h.oneIn(2)
+	c.FollowRunningPods = h.oneIn(2)
 	c.Consolidate = !h.oneIn(4)
 }
 
@@ -127,7 +127,7 @@ func (h history) changeDemand(c *plan.Cluster) {
 func (h history) schedule(c *plan.Cluster) {
 	quiet := !h.oneIn(3)
 	running := map[string]int32{}
-	c.Standing = map[string]map[string]int32{}
+	c.PodsByNode = map[string]map[string]int32{}
 	c.Machines = slices.DeleteFunc(c.Machines, func(m plan.Machine) bool { return m.State == plan.MachineReclaiming && (quiet || h.oneIn(2)) })
 	for i := range c.Machines {
 		m := &c.Machines[i]
@@ -139,12 +139,12 @@ func (h history) schedule(c *plan.Cluster) {
 			m.Domain = h.offering(m.Offering).Domains[0].Name
 		}
 		pods := map[string]int32{}
-		c.Standing[m.ID] = pods
+		c.PodsByNode[m.ID] = pods
 		if h.oneIn(40) {
 			pods[""] = 1
 		}
 		for _, n := range c.Needs {
-			planned := m.Allotment.Pods[n.ID]
+			planned := m.Assignment.Pods[n.ID]
 			if h.oneIn(60) {
 				planned++
 			} else if !quiet && h.oneIn(4) {
@@ -163,7 +163,7 @@ func (h history) schedule(c *plan.Cluster) {
 		}
 	}
 	if h.oneIn(8) {
-		c.Standing = nil
+		c.PodsByNode = nil
 	}
 }
 
@@ -184,7 +184,7 @@ func (in input) shuffle(random *rand.Rand) input {
 		c.Needs = shuffled(random, c.Needs)
 		c.Machines = shuffled(random, c.Machines)
 		c.Daemons = shuffled(random, c.Daemons)
-		c.Setbacks = shuffled(random, c.Setbacks)
+		c.SchedulingBackoffs = shuffled(random, c.SchedulingBackoffs)
 		c.Occupied = shuffled(random, c.Occupied)
 	}
 	return in

@@ -56,13 +56,13 @@ func BenchmarkPlanOnePod(b *testing.B) {
 				n := &f.clusters[0].Needs[i]
 				n.Count = n.Count * percent / 100
 			}
-			f.clusters[0].Standing = nil
+			f.clusters[0].PodsByNode = nil
 			f.apply(makePlan(f.input()))
 			f.stand()
 			c := f.clusters[0]
 			c.Needs = slices.Clone(c.Needs)
 			c.Consolidate = false
-			c.Correct = false
+			c.FollowRunningPods = false
 			b.Run(fmt.Sprintf("needs=%d/demand=%d%%", needs, percent), func(b *testing.B) {
 				for i := 0; b.Loop(); i++ {
 					n := &c.Needs[i/2%needs]
@@ -85,9 +85,9 @@ func BenchmarkPlanOnePod(b *testing.B) {
 func BenchmarkPlanInARegion(b *testing.B) {
 	cases := map[string]func(c *plan.Cluster, i int, n *podneeds.Need){
 		"steady":                  func(*plan.Cluster, int, *podneeds.Need) {},
-		"steady without a search": func(c *plan.Cluster, _ int, _ *podneeds.Need) { c.Review.Skip = true },
+		"steady without a search": func(c *plan.Cluster, _ int, _ *podneeds.Need) { c.Search.Skip = true },
 		"halved": func(c *plan.Cluster, _ int, n *podneeds.Need) {
-			for _, pods := range c.Standing {
+			for _, pods := range c.PodsByNode {
 				if ended := pods[n.ID] / 2; ended > 0 {
 					n.Count -= ended
 					pods[n.ID] -= ended
@@ -107,7 +107,7 @@ func BenchmarkPlanInARegion(b *testing.B) {
 		},
 		"setback": func(c *plan.Cluster, i int, n *podneeds.Need) {
 			if m := c.Machines[0]; i == 1 {
-				c.Setbacks = []plan.Setback{{Need: n.ID}, {Need: n.ID, Offering: m.Offering, Domain: m.Domain, Closed: true}}
+				c.SchedulingBackoffs = []plan.SchedulingBackoff{{Need: n.ID}, {Need: n.ID, Offering: m.Offering, Domain: m.Domain, Closed: true}}
 				n.Count += 20
 				n.Pending = 20
 			}

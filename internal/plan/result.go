@@ -12,45 +12,46 @@ import (
 // result translates the placement to the Plan. It changes no place.
 func (p *planner) result(selection *incremental.Selection, taints []incremental.Taint) Plan {
 	plan := p.plan
-	plan.Allotments = make(map[string]Allotment, len(p.Machines))
-	reclaimSurplus(p.placer, &plan)
-	offers := alternatives.Offers(p.Placement)
-	for _, h := range p.Hosts {
+	plan.Assignments = make(map[string]Assignment, len(p.Machines))
+	p.reclaimSurplus(&plan)
+	offers := alternatives.ForNewNodes(p.Placement)
+	for _, node := range p.Nodes {
 		switch {
-		case h.Claimed():
-			plan.Claims = append(plan.Claims, Occupied{Offering: h.Pool.OfferingName, Domain: h.Pool.Domain, Priority: h.Pool.Occupied.Priority, Machines: 1})
-		case h.Added():
-			plan.Launches = append(plan.Launches, p.launchOf(h, offers[h]))
+		case node.Preempts():
+			plan.Claims = append(plan.Claims, Occupied{Offering: node.Pool.OfferingName, Domain: node.Pool.Domain, Priority: node.Pool.Occupied.Priority,
+				Machines: 1})
+		case node.IsNew():
+			plan.Launches = append(plan.Launches, p.launchOf(node, offers[node]))
 		default:
-			plan.Allotments[h.Machine.ID] = p.allotmentOf(h)
-			plan.addTrial(h)
+			plan.Assignments[node.Machine.ID] = p.assignmentOf(node)
+			plan.addTrial(node)
 		}
 	}
 	slices.SortStableFunc(plan.Launches, func(a, b Launch) int { return a.at().Compare(b.at()) })
-	// Evicted pods may never come to the machine that was launched for them. Only a survey shows that.
-	awaited := emptyMachines(p.Placement, func(h *model.Host) bool { return h.Keeps > 0 && h.Pods > 0 })
-	plan.NeedsStanding = plan.NeedsStanding || len(awaited) > 0
+	// Evicted pods may never come to the machine that was launched for them. Only the list of running pods shows that.
+	awaited := emptyMachines(p.Placement, func(node *model.Node) bool { return node.TargetUsage > 0 && node.Pods > 0 })
+	plan.NeedsPodsByNode = plan.NeedsPodsByNode || len(awaited) > 0
 	plan.Memory.static = plannedOnStatic(p.Placement)
-	plan.NeedsStanding = plan.NeedsStanding || len(plan.Memory.static) > 0 // the next plan has to know which pods are still to move
+	plan.NeedsPodsByNode = plan.NeedsPodsByNode || len(plan.Memory.static) > 0 // the next plan has to know which pods are still to move
 	plan.Memory.spreadServices = spreadServices(p.placer)
-	plan.Retiring = retiring(p.placer, taints)
-	plan.Verdicts = verdicts(p.placer, selection.Resting())
-	plan.Wants = wants(p.in, p.Placement, plan.Verdicts)
+	plan.Retiring = p.listRetiring(taints)
+	plan.Verdicts = verdicts(p.placer, selection.Unchanged())
+	plan.Shortfalls = shortfalls(p.in, p.Placement, plan.Verdicts)
 	return plan
 }
 
-// launchOf returns the launch of an added host. The offer is nil if there can be no alternatives.
-func (p *planner) launchOf(h *model.Host, o *alternatives.Offer) Launch {
-	launch := Launch{Offering: h.Pool.OfferingName, Domain: h.Pool.Domain, Allotment: p.allotmentOf(h), Trial: idsOf(h.Trial)}
-	if c := h.Pool.Choice; c != nil {
+// launchOf returns the launch of a new node. o is nil if there can be no alternatives.
+func (p *planner) launchOf(node *model.Node, o *alternatives.LaunchOptions) Launch {
+	launch := Launch{Offering: node.Pool.OfferingName, Domain: node.Pool.Domain, Assignment: p.assignmentOf(node), Trial: idsOf(node.TrialFor)}
+	if c := node.Pool.Choice; c != nil {
 		launch.Labels = maps.Clone(c.Labels)
 	}
 	if o == nil {
 		return launch
 	}
-	if key := o.Lacking(); key != "" {
-		for _, l := range h.Loads {
-			p.reasons[l.Demand.Index].fewValues = key
+	if key := o.UnmetMinValuesKey(); key != "" {
+		for _, count := range node.PodCounts {
+			p.reasons[count.Need.Index].fewValues = key
 		}
 	}
 	launch.Alternatives = o.Names()
@@ -62,53 +63,53 @@ func (l *Launch) at() model.PoolName {
 	return model.PoolName{OfferingName: l.Offering, Domain: l.Domain}
 }
 
-// allotmentOf returns what the caller stores with the machine.
-func (p *placer) allotmentOf(h *model.Host) Allotment {
-	return Allotment{Pods: p.plannedPods(h), Full: idsOf(h.Full), Keeps: h.Keeps, Leaving: h.Leaving && h.Active()}
+// assignmentOf returns what the caller stores with the machine.
+func (p *placer) assignmentOf(node *model.Node) Assignment {
+	return Assignment{Pods: p.plannedPods(node), Full: idsOf(node.FullFor), TargetUsage: node.TargetUsage, Leaving: node.Leaving && node.Active()}
 }
 
-// plannedPods returns the host's pods by need, with the resting ones. With a Memory, it returns the map of the last plan if
-// they have not changed. A plan that makes a Memory returns the map of the survey if that is equal.
-func (p *placer) plannedPods(h *model.Host) map[string]int32 {
-	if h.Pods == 0 {
+// plannedPods returns the node's pods by need, including those of unchanged needs. To save memory in a large cluster, it returns the map of the last
+// plan or of the running pods if that map is equal.
+func (p *placer) plannedPods(node *model.Node) map[string]int32 {
+	if node.Pods == 0 {
 		return nil
 	}
-	if p.in.Memory.last != nil && !h.Added() && hasLoads(h.Machine.Planned, h.Loads) {
-		return p.machineOf(h).Allotment.Pods
+	if p.in.Memory.last != nil && !node.IsNew() && hasPodCounts(node.Machine.Planned, node.PodCounts) {
+		return p.machineOf(node).Assignment.Pods
 	}
-	if p.in.remembers() && !h.Added() && h.Resting.Pods == 0 && hasLoads(h.Machine.Running, h.Loads) {
-		return h.Machine.Running
+	if p.in.usesMemory() && !node.IsNew() && node.Unchanged.Pods == 0 && hasPodCounts(node.Machine.Running, node.PodCounts) {
+		return node.Machine.Running
 	}
-	pods := make(map[string]int32, len(h.Loads))
-	if h.Resting.Pods > 0 {
-		maps.Copy(pods, p.machineOf(h).Allotment.Pods)
-		for id := range h.Machine.Planned {
+	pods := make(map[string]int32, len(node.PodCounts))
+	if node.Unchanged.Pods > 0 {
+		maps.Copy(pods, p.machineOf(node).Assignment.Pods)
+		for id := range node.Machine.Planned {
 			delete(pods, id)
 		}
 	}
-	for _, l := range h.Loads {
-		pods[l.Demand.ID] = l.Pods
+	for _, count := range node.PodCounts {
+		pods[count.Need.ID] = count.Pods
 	}
 	return pods
 }
 
-func hasLoads(pods map[string]int32, loads []model.Load) bool {
-	return len(pods) == len(loads) && !slices.ContainsFunc(loads, func(l model.Load) bool { return pods[l.Demand.ID] != l.Pods })
+func hasPodCounts(pods map[string]int32, counts []model.PodCount) bool {
+	return len(pods) == len(counts) && !slices.ContainsFunc(counts, func(count model.PodCount) bool { return pods[count.Need.ID] != count.Pods })
 }
 
-func (p *Plan) addTrial(h *model.Host) {
-	if len(h.Trial) == 0 {
+func (p *Plan) addTrial(node *model.Node) {
+	if len(node.TrialFor) == 0 {
 		return
 	}
 	if p.Trials == nil {
 		p.Trials = map[string][]string{}
 	}
-	p.Trials[h.Machine.ID] = idsOf(h.Trial)
+	p.Trials[node.Machine.ID] = idsOf(node.TrialFor)
 }
 
-func idsOf(demands []*model.Demand) (ids []string) {
-	for _, d := range demands {
-		ids = append(ids, d.ID)
+func idsOf(needs []*model.Need) (ids []string) {
+	for _, need := range needs {
+		ids = append(ids, need.ID)
 	}
 	slices.Sort(ids)
 	return ids

@@ -115,7 +115,7 @@ func (s *script) run(t *testing.T, d *datadriven.TestData) string {
 		for _, c := range s.fleet.clusters {
 			for _, m := range c.Machines {
 				names = append(names, m.ID)
-				texts = append(texts, fmt.Sprintf("%s in %s, %s, %s\n", m.Offering, m.Domain, m.State, allotment(m.Allotment)))
+				texts = append(texts, fmt.Sprintf("%s in %s, %s, %s\n", m.Offering, m.Domain, m.State, assignment(m.Assignment)))
 			}
 		}
 		writeRuns(&b, names, texts)

@@ -20,9 +20,9 @@ type stepwise struct {
 	offerings []capacity.Offering
 }
 
-func newStepwise(maxLoads int, sizes []int64, machines ...running) stepwise {
+func newStepwise(maxPodCounts int, sizes []int64, machines ...running) stepwise {
 	offerings, c := clusterOf(sizes, machines...)
-	c.Review = &Review{EvictionPrice: new(1.0), MaxLoads: maxLoads}
+	c.Search = &SearchOptions{EvictionPrice: new(1.0), BatchSize: maxPodCounts}
 	c.NodeCost = new(0.0)
 	c.setSavingLasts(24 * time.Hour)
 	return stepwise{c, offerings}
@@ -30,7 +30,7 @@ func newStepwise(maxLoads int, sizes []int64, machines ...running) stepwise {
 
 func (c *Cluster) setSavingLasts(d time.Duration) {
 	for i := range c.Machines {
-		c.Machines[i].SavingLasts = d
+		c.Machines[i].SavingsHorizon = d
 	}
 }
 
@@ -40,7 +40,7 @@ func (s stepwise) step() Plan {
 	s.Memory = p.Memory
 	for i := range s.Machines {
 		m := &s.Machines[i]
-		m.Allotment = p.Allotments[m.ID]
+		m.Assignment = p.Assignments[m.ID]
 		m.Retiring = nil
 		if at := slices.IndexFunc(p.Retiring, func(r Retiring) bool { return r.Machine == m.ID }); at >= 0 {
 			m.Retiring = &p.Retiring[at]
@@ -51,10 +51,10 @@ func (s stepwise) step() Plan {
 
 // drain moves the pods to their places, and removes the leaving machines.
 func (s stepwise) drain() {
-	s.Machines = slices.DeleteFunc(s.Machines, func(m Machine) bool { return m.Allotment.Leaving })
-	s.Standing = map[string]map[string]int32{}
+	s.Machines = slices.DeleteFunc(s.Machines, func(m Machine) bool { return m.Assignment.Leaving })
+	s.PodsByNode = map[string]map[string]int32{}
 	for _, m := range s.Machines {
-		s.Standing[m.ID] = maps.Clone(m.Allotment.Pods)
+		s.PodsByNode[m.ID] = maps.Clone(m.Assignment.Pods)
 	}
 }
 
@@ -111,7 +111,7 @@ func behindStuckMachines() stepwise {
 func TestASearchInStepsReachesTheLastMachine(t *testing.T) {
 	s := behindStuckMachines()
 	plans := s.round(t)
-	wasteful := slices.IndexFunc(plans, func(p Plan) bool { return p.Wasteful })
+	wasteful := slices.IndexFunc(plans, func(p Plan) bool { return p.FoundSavings })
 	if got := surplusOf(plans[len(plans)-1]); len(plans) != 5 || wasteful != 4 || !slices.Equal(got, []string{"m40"}) {
 		t.Errorf("%d steps, of which number %d finds a saving and reclaims %v; want m40 in the last of 5", len(plans), wasteful+1, got)
 	}
@@ -121,12 +121,12 @@ func TestAPlanWithoutASearchKeepsItsPosition(t *testing.T) {
 	s := behindStuckMachines()
 	for range 4 {
 		s.step()
-		s.Review.Skip = true
+		s.Search.Skip = true
 		s.step()
-		s.Review.Skip = false
+		s.Search.Skip = false
 	}
-	if p := s.step(); !p.Wasteful || p.SearchContinues {
-		t.Errorf("the fifth step is wasteful: %t, and continues: %t; want the saving at the end", p.Wasteful, p.SearchContinues)
+	if p := s.step(); !p.FoundSavings || p.SearchContinues {
+		t.Errorf("the fifth step is wasteful: %t, and continues: %t; want the saving at the end", p.FoundSavings, p.SearchContinues)
 	}
 }
 
@@ -134,8 +134,8 @@ func TestASavingStaysInTheSearchUntilItsPodsMayMove(t *testing.T) {
 	s := behindStuckMachines()
 	s.Consolidate = false
 	for step := range 12 {
-		if p := s.step(); p.Wasteful != (step >= 4) || !p.SearchContinues {
-			t.Fatalf("step %d is wasteful: %t, and continues: %t", step+1, p.Wasteful, p.SearchContinues)
+		if p := s.step(); p.FoundSavings != (step >= 4) || !p.SearchContinues {
+			t.Fatalf("step %d is wasteful: %t, and continues: %t", step+1, p.FoundSavings, p.SearchContinues)
 		}
 	}
 	s.Consolidate = true
@@ -150,8 +150,8 @@ func TestAMachineThatShrinksIsExaminedAgainAtOnce(t *testing.T) {
 	large := cpuNeedOf(8, 1).ID
 	small := cpuNeedOf(1, 1).ID
 	s.step()
-	s.Standing["m0"] = map[string]int32{small: 1}
-	s.Machines[0].Allotment.Pods = map[string]int32{small: 1}
+	s.PodsByNode["m0"] = map[string]int32{small: 1}
+	s.Machines[0].Assignment.Pods = map[string]int32{small: 1}
 	s.Needs[slices.IndexFunc(s.Needs, func(n podneeds.Need) bool { return n.ID == large })].Count--
 	if got := surplusOf(s.step()); !slices.Equal(got, []string{"m0"}) {
 		t.Errorf("reclaims %v, want m0", got)
@@ -159,15 +159,15 @@ func TestAMachineThatShrinksIsExaminedAgainAtOnce(t *testing.T) {
 }
 
 func TestTheEffortOfAStepDoesNotGrowWithTheCluster(t *testing.T) {
-	effort := func(machines, maxLoads int) int {
-		s := newStepwise(maxLoads, []int64{20}, thirtyPercentEmpty(machines)...)
+	effort := func(machines, maxPodCounts int) int {
+		s := newStepwise(maxPodCounts, []int64{20}, thirtyPercentEmpty(machines)...)
 		p := plannerFor(s.offerings, s.Cluster)
 		p.keepLastPlan()
-		markBusy(p.Placement)
-		c := consolidation{p.placer}
-		c.deferSources()
+		c := &consolidation{placer: p.placer}
+		c.findBusyNodes()
+		c.selectBatch()
 		before := p.Effort
-		(&walk{consolidation: c, allowance: anyNumber}).vacateSingly()
+		(&searchPass{consolidation: c, moveLimits: noMoveLimits}).vacateSingly()
 		return before - p.Effort
 	}
 	small := effort(100, 140)
@@ -180,8 +180,8 @@ func TestTheEffortOfAStepDoesNotGrowWithTheCluster(t *testing.T) {
 
 // Each step alone would find room for the pods of all its machines.
 func TestStepsDoNotCountFreeRoomTwice(t *testing.T) {
-	fitting := func(maxLoads int) (n int) {
-		s := newStepwise(maxLoads, []int64{20}, thirtyPercentEmpty(100)...)
+	fitting := func(maxPodCounts int) (n int) {
+		s := newStepwise(maxPodCounts, []int64{20}, thirtyPercentEmpty(100)...)
 		s.setSavingLasts(time.Second)
 		plans := slices.Concat(s.round(t), s.round(t))
 		for _, r := range plans[len(plans)-1].Retiring {
@@ -211,17 +211,45 @@ func TestAClusterThatIsThirtyPercentEmptyIsConsolidatedInSteps(t *testing.T) {
 	}
 }
 
-func TestTheEffortOfAStepGrowsWithItsLoads(t *testing.T) {
-	host := model.Ranked{Host: &model.Host{Node: model.Node{Machine: &model.Machine{}}, Loads: make([]model.Load, 30)}}
-	for _, test := range []struct{ machines, maxLoads, want int }{
-		{300, 10_000, maxSearch},
-		{5000, 0, maxSearch},
+func TestASearchReturnsItsMovesAndLeavesThePlanAsItIs(t *testing.T) {
+	s := newStepwise(0, []int64{20}, thirtyPercentEmpty(20)...)
+	p := plannerFor(s.offerings, s.Cluster)
+	p.keepLastPlan()
+	c := &consolidation{placer: p.placer}
+	c.findBusyNodes()
+	describe := func() (nodes []string) {
+		for _, node := range p.Nodes {
+			nodes = append(nodes, fmt.Sprint(node.Machine.ID, node.Free, node.Pods, node.Marks))
+		}
+		return nodes
+	}
+	before := describe()
+	found := c.search(noMoveLimits, gainCache{})
+	if !found.saves || len(found.moves) != 6 {
+		t.Fatalf("the search finds %d moves, want 6", len(found.moves))
+	}
+	if after := describe(); !slices.Equal(after, before) {
+		t.Fatalf("the search has left %v instead of %v", after, before)
+	}
+	p.Replay(found.changes)
+	for _, m := range found.moves {
+		if !m.from.Leaving || m.from.Pods > 0 || m.savings != m.from.Cost {
+			t.Errorf("%s has %d pods and saves %g, want it empty, leaving, and its cost saved", m.from.Machine.ID, m.from.Pods, m.savings)
+		}
+	}
+}
+
+func TestTheEffortOfAStepGrowsWithItsPodCounts(t *testing.T) {
+	node := model.SortedNode{Node: &model.Node{NodeSpec: model.NodeSpec{Machine: &model.Machine{}}, PodCounts: make([]model.PodCount, 30)}}
+	for _, test := range []struct{ machines, maxPodCounts, want int }{
+		{300, 10_000, maxSearchEffort},
+		{5000, 0, maxSearchEffort},
 		{5000, 1000, model.MaxEffort},
 		{1200, 37_500, 3 * model.MaxEffort}, // all candidates fit into the step
 		{5000, 50_000, 5 * model.MaxEffort},
 	} {
-		step := model.Lap{}.Step(slices.Repeat([]model.Ranked{host}, test.machines), test.maxLoads)
-		if got := effortFor(step, maxSearch); got != test.want {
+		batch := model.Cursor{}.NextBatch(slices.Repeat([]model.SortedNode{node}, test.machines), test.maxPodCounts)
+		if got := effortFor(batch, maxSearchEffort); got != test.want {
 			t.Errorf("%+v: the effort is %d", test, got)
 		}
 	}

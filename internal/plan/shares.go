@@ -9,48 +9,49 @@ import (
 	"github.com/drover-sh/drover/internal/plan/mathutil"
 )
 
-// Party is a cluster that takes part. The fields are those of plan.Cluster.
-type Party struct {
+// Participant is a cluster among those that share a scarce stock. The fields are those of Cluster.
+type Participant struct {
 	ID         string
 	Weight     float64
 	Guaranteed int32
 	ShortSince time.Time
 }
 
-// Claim is what a cluster wants of a scarce stock for pods of one priority.
-type Claim struct {
-	Cluster *Party
+// ShareRequest is how much of a scarce stock a cluster asks for, for pods of one priority.
+type ShareRequest struct {
+	Cluster *Participant
 	Has     int32 // machines that the cluster already has there
-	Want    int32 // further machines
+	Wanted  int32 // further machines
 }
 
-// Divide divides the stock among claims of equal priority and returns what each gets. Each cluster first gets its
-// guaranteed machines; if the stock is too small for that, the same part of them. The rest is divided so that all clusters have the same number
-// of machines for their weight. The machines that they already have count, so the result is the same if the stock comes one by one.
-func Divide(stock int32, claims []Claim) []int32 {
+// Divide divides the stock among requests of equal priority, and returns what each gets. Each cluster first gets its guaranteed machines. If the
+// stock is too small for that, each gets the same fraction of them. The rest is divided so that all clusters have the same number of machines for
+// their weight. The machines that they already have count, so the result is the same if the stock comes one by one.
+func Divide(stock int32, claims []ShareRequest) []int32 {
 	owed := slices.Clone(claims)
 	for i, c := range claims {
-		owed[i].Want = max(0, min(c.Want, c.Cluster.Guaranteed-c.Has))
+		owed[i].Wanted = max(0, min(c.Wanted, c.Cluster.Guaranteed-c.Has))
 	}
-	got := fill(stock, owed, func(c *Party) float64 { return float64(c.Guaranteed) })
+	got := divideByWeight(stock, owed, func(c *Participant) float64 { return float64(c.Guaranteed) })
 	rest := slices.Clone(claims)
 	for i, n := range got {
 		stock -= n
 		rest[i].Has += n
-		rest[i].Want -= n
+		rest[i].Wanted -= n
 	}
-	for i, n := range fill(stock, rest, (*Party).weight) {
+	for i, n := range divideByWeight(stock, rest, (*Participant).weight) {
 		got[i] += n
 	}
 	return got
 }
 
-// fill gives each machine to the cluster that then has the fewest for its weight. Of equal ones, it is the one that has been short for longest.
-func fill(stock int32, claims []Claim, weight func(*Party) float64) []int32 {
+// divideByWeight gives each machine to the cluster that then has the fewest for its weight. In a tie, the cluster that has been short for longest
+// gets it. It finds the highest level of machines per weight that the stock allows by bisection.
+func divideByWeight(stock int32, claims []ShareRequest, weight func(*Participant) float64) []int32 {
 	at := func(level float64) (got []int32, sum int64) {
 		got = make([]int32, len(claims))
 		for i, c := range claims {
-			got[i] = int32(max(0, min(float64(c.Want), math.Floor(level*weight(c.Cluster))-float64(c.Has))))
+			got[i] = int32(max(0, min(float64(c.Wanted), math.Floor(level*weight(c.Cluster))-float64(c.Has))))
 			sum += int64(got[i])
 		}
 		return got, sum
@@ -58,8 +59,8 @@ func fill(stock int32, claims []Claim, weight func(*Party) float64) []int32 {
 	low := 0.0
 	high := 1.0
 	for _, c := range claims {
-		if c.Want > 0 {
-			high = max(high, min((float64(c.Has)+float64(c.Want)+1)/weight(c.Cluster), math.MaxFloat64/2))
+		if c.Wanted > 0 {
+			high = max(high, min((float64(c.Has)+float64(c.Wanted)+1)/weight(c.Cluster), math.MaxFloat64/2))
 		}
 	}
 	if all, sum := at(high); sum <= int64(stock) {
@@ -93,7 +94,7 @@ func fill(stock int32, claims []Claim, weight func(*Party) float64) []int32 {
 	return got
 }
 
-func (c *Party) weight() float64 {
+func (c *Participant) weight() float64 {
 	if c.Weight > 0 {
 		return c.Weight
 	}

@@ -42,10 +42,10 @@ web: InFlight, 0 met, 2 in flight, 0 short
 	}
 }
 
-func TestASoftSpreadBreaksNoHardSpreadWithoutASurvey(t *testing.T) {
+func TestASoftSpreadBreaksNoHardSpreadWithoutAPodsByNode(t *testing.T) {
 	f := softFleet(spreadOverZones(cpuNeed("db", 1), 4, corev1.DoNotSchedule), plan.Machine{
 		ID: "m", Offering: "dear", Domain: "b", State: plan.MachineActive, Labels: map[string]string{corev1.LabelTopologyZone: "b"},
-		Allocatable: capacity.Resources{corev1.ResourceCPU: 2000}, Allotment: plan.Allotment{Pods: map[string]int32{"db": 2}},
+		Allocatable: capacity.Resources{corev1.ResourceCPU: 2000}, Assignment: plan.Assignment{Pods: map[string]int32{"db": 2}},
 	})
 	const want = `launch 2 x cheap in a for db(1) web(1)
 db: InFlight, 2 met, 2 in flight, 0 short
@@ -75,7 +75,7 @@ func TestASoftSpreadDoesNotMoveThePodThatAGangJoins(t *testing.T) {
 	p := makePlan(f.input())
 	zoneOf := map[string]string{}
 	for _, l := range p.Launches {
-		for id := range l.Allotment.Pods {
+		for id := range l.Assignment.Pods {
 			zoneOf[id] = l.Domain
 		}
 	}

@@ -65,15 +65,15 @@ func TestASpotLaunchOffersFifteenTypesIfSoManyFit(t *testing.T) {
 	}
 }
 
-func TestOnlyItsOwnNodePoolCapsASpotLaunchAtThePriceOnDemand(t *testing.T) {
-	for onDemandIn, offered := range map[string]int{"spot": 6, "other": 15} {
+func TestOnlyItsOwnNodePoolCapsASpotLaunchAtThePriceOnNeed(t *testing.T) {
+	for onNeedIn, offered := range map[string]int{"spot": 6, "other": 15} {
 		offerings := append(spotTypes(30, 4, 1), zonal("on-demand", 4, 1.55, 1.55))
 		for _, o := range offerings {
 			o.Labels["karpenter.sh/nodepool"] = "spot"
 		}
-		offerings[30].Labels["karpenter.sh/nodepool"] = onDemandIn
+		offerings[30].Labels["karpenter.sh/nodepool"] = onNeedIn
 		launches := makePlan(fleetOf(podsOf("web", 1, 4), offerings...).input()).Launches
-		want(t, "offered with on-demand in the NodePool "+onDemandIn, 1+len(launches[0].Alternatives), offered)
+		want(t, "offered with on-demand in the NodePool "+onNeedIn, 1+len(launches[0].Alternatives), offered)
 	}
 }
 
@@ -122,7 +122,7 @@ func TestASpotLaunchOffersTheZonesThatItsPodsAllow(t *testing.T) {
 func TestOneSpotNodeOfANodePoolIsReplacedOnlyWithFifteenCheaperTypes(t *testing.T) {
 	old := ofNodePool(spot("old", 4, 2.45, 2.45))
 	fourteen := spotTypes(14, 4, 1)
-	onDemand := zonal("old", 4, 2.45, 2.45)
+	onNeed := zonal("old", 4, 2.45, 2.45)
 	inFile := spot("old", 4, 2.45, 2.45)
 	for name, c := range map[string]struct {
 		offerings []capacity.Offering
@@ -137,7 +137,7 @@ func TestOneSpotNodeOfANodePoolIsReplacedOnlyWithFifteenCheaperTypes(t *testing.
 		"a merge":                   {append(spotTypes(2, 8, 2), old), 8, 2},
 		"a merge keeps its saving":  {append(spotTypes(30, 8, 3), old), 8, 5},
 		"dearer than on demand":     {append(spotTypes(30, 4, 1), old, zonal("small", 4, 1.5, 1.5)), 1, 15},
-		"a node on demand":          {append(spotTypes(2, 4, 1), onDemand), 1, 2},
+		"a node on demand":          {append(spotTypes(2, 4, 1), onNeed), 1, 2},
 		"a file with few offerings": {append(spotTypes(2, 4, 1), inFile), 1, 2},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -157,7 +157,7 @@ func TestASpotNodeOfANodePoolIsOversizedOnlyWithFifteenCheaperTypes(t *testing.T
 		offerings := append(spotTypes(cheaper, 4, 1), ofNodePool(spot("large", 64, 20, 20)))
 		f := fleetOf(podsOf("job", 1, 4), offerings...).running("large", 1)
 		c := &f.clusters[0]
-		c.Standing[c.Machines[0].ID][""] = 1 // the pod must not move
+		c.PodsByNode[c.Machines[0].ID][""] = 1 // the pod must not move
 		retiring := plan.Make(f.offerings, c).Retiring
 		want(t, fmt.Sprint("oversized with ", cheaper), len(retiring) == 1 && retiring[0].Oversized, oversized)
 	}

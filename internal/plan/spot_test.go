@@ -55,14 +55,14 @@ func TestAlternativesHoldThePods(t *testing.T) {
 }
 
 func TestLaunchesMeetMinValuesIfTheyCan(t *testing.T) {
-	onDemand := func(name string, cost float64) capacity.Offering {
+	onNeed := func(name string, cost float64) capacity.Offering {
 		o := spot(name, 4, cost)
 		o.Spot = false
 		return o
 	}
 	web := podsOf("web", 1, 4)
 	actionCases{
-		"dearer types":             {fleetOf(web, onDemand("x", 1), onDemand("y", 2), onDemand("z", 3)).minValues(2), "1 x|y/a"},
+		"dearer types":             {fleetOf(web, onNeed("x", 1), onNeed("y", 2), onNeed("z", 3)).minValues(2), "1 x|y/a"},
 		"another zone":             {fleetOf(web, spot("x", 4, 1, 1.1), spot("y", 4, 2, 2)).minValues(2).avoiding("y"), "1 x|y/b"},
 		"smaller nodes":            {fleetOf(podsOf("web", 2, 4), spot("x", 4, 1), spot("y", 8, 1.5)).minValues(2), "2 x|y/a"},
 		"smaller nodes stay":       {fleetOf(podsOf("web", 2, 4), spot("x", 4, 1), spot("y", 8, 1.1)).minValues(2).running("x", 1, 1), ""},
@@ -124,13 +124,13 @@ func inARegion(mix comparison.Mix, pick func([]string) string) *fleet {
 	return f.reviewed()
 }
 
-func TestNoMachineIsReplacedBecauseItIsTheDearestAlternative(t *testing.T) {
+func TestNoMachineIsReplacedBecauseItIsTheMostExpensiveAlternative(t *testing.T) {
 	for _, mix := range comparison.RegionMixes() {
 		f := inARegion(mix, func(names []string) string { return names[len(names)-1] })
 		p := makePlan(f.input())
 		launches := p.Launches
 		leaving := 0
-		for _, a := range p.Allotments {
+		for _, a := range p.Assignments {
 			if a.Leaving {
 				leaving++
 			}
@@ -140,7 +140,7 @@ func TestNoMachineIsReplacedBecauseItIsTheDearestAlternative(t *testing.T) {
 		}
 		for _, l := range launches {
 			for _, m := range f.clusters[0].Machines {
-				if maps.Equal(l.Allotment.Pods, m.Allotment.Pods) {
+				if maps.Equal(l.Assignment.Pods, m.Assignment.Pods) {
 					t.Errorf("%s: %s replaces %s", mix.Name, l.Offering, m.Offering)
 				}
 			}
@@ -148,7 +148,7 @@ func TestNoMachineIsReplacedBecauseItIsTheDearestAlternative(t *testing.T) {
 	}
 }
 
-// Allotment.Keeps is cleared, as it would hide a consolidation that repeats itself.
+// Assignment.TargetUsage is cleared, as it would hide a consolidation that repeats itself.
 func TestConsolidationEndsWhicheverAlternativeIsLaunched(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		f := fleetOf(podsOf("web", 30, 1)).and(podsOf("db", 6, 3))
@@ -172,9 +172,9 @@ func TestConsolidationEndsWhicheverAlternativeIsLaunched(t *testing.T) {
 				}
 			}
 			f.apply(p)
-			c.Machines = slices.DeleteFunc(c.Machines, func(m plan.Machine) bool { return len(m.Allotment.Pods) == 0 })
+			c.Machines = slices.DeleteFunc(c.Machines, func(m plan.Machine) bool { return len(m.Assignment.Pods) == 0 })
 			for i := range c.Machines {
-				c.Machines[i].Allotment.Keeps = 0
+				c.Machines[i].Assignment.TargetUsage = 0
 			}
 			f.reviewed()
 			if round == 1 {

@@ -17,10 +17,10 @@ func besideStaticRoom(room int64) ([]capacity.Offering, *Cluster) {
 	offering := capacity.Offering{Name: "cpu", Cost: 1, Allocatable: capacity.Resources{corev1.ResourceCPU: 4000},
 		Domains: []capacity.Domain{{Name: "a", Available: 10}}}
 	machine := Machine{ID: "m", Offering: "cpu", Domain: "a", State: MachineActive, Settled: true, Cost: 1, Allocatable: offering.Allocatable,
-		Allotment: Allotment{Pods: map[string]int32{need.ID: 4}}}
+		Assignment: Assignment{Pods: map[string]int32{need.ID: 4}}}
 	return []capacity.Offering{offering}, &Cluster{
 		Needs: []podneeds.Need{need}, Machines: []Machine{machine}, Consolidate: true,
-		Standing:   map[string]map[string]int32{"m": {need.ID: 4}},
+		PodsByNode: map[string]map[string]int32{"m": {need.ID: 4}},
 		StaticRoom: []podneeds.StaticNode{{ID: "node/s", Free: capacity.Resources{corev1.ResourceCPU: 1000 * room, corev1.ResourcePods: 10}}},
 	}
 }
@@ -34,14 +34,14 @@ func TestAFullMachineGoesOnlyIfItsPodsMayUseStaticRoom(t *testing.T) {
 		"the node takes three pods":  {func(c *Cluster) { c.StaticRoom[0].Free[corev1.ResourcePods] = 3 }, false},
 		"the node refuses them":      {func(c *Cluster) { c.StaticRoom[0].Refuses = []string{c.Needs[0].ID} }, false},
 		"the machine may not use it": {func(c *Cluster) { c.Machines[0].NoStaticRoom = true }, false},
-		"there is no survey":         {func(c *Cluster) { c.Standing = nil }, false},
+		"there is no survey":         {func(c *Cluster) { c.PodsByNode = nil }, false},
 		"the manager sends no room":  {func(c *Cluster) { c.StaticRoom = nil }, false},
 	} {
 		offerings, c := besideStaticRoom(4)
 		tc.change(c)
 		p := Make(offerings, c)
-		if goes := slices.Equal(surplusOf(p), []string{"m"}); goes != tc.goes || len(p.Launches) > 0 || len(p.Allotments) != 1 {
-			t.Errorf("%s: reclaims %v, launches %v, allotments %v; want the machine to go: %t", name, p.Reclaims, p.Launches, p.Allotments, tc.goes)
+		if goes := slices.Equal(surplusOf(p), []string{"m"}); goes != tc.goes || len(p.Launches) > 0 || len(p.Assignments) != 1 {
+			t.Errorf("%s: reclaims %v, launches %v, allotments %v; want the machine to go: %t", name, p.Reclaims, p.Launches, p.Assignments, tc.goes)
 		}
 	}
 }
@@ -68,14 +68,14 @@ func TestADrainGoesOnOnlyWhileTheStaticRoomLasts(t *testing.T) {
 		offerings, c := besideStaticRoom(4)
 		first := Make(offerings, c)
 		c.Machines[0].State = MachineReclaiming
-		c.Machines[0].Allotment = first.Allotments["m"]
+		c.Machines[0].Assignment = first.Assignments["m"]
 		c.Memory = first.Memory
 		tc.change(c)
 		p := Make(offerings, c)
-		if got := p.Allotments["m"].Pods[c.Needs[0].ID]; got != tc.returns || len(p.Launches) > 0 {
+		if got := p.Assignments["m"].Pods[c.Needs[0].ID]; got != tc.returns || len(p.Launches) > 0 {
 			t.Errorf("%s: %d pods return to the machine, launches %v; want %d and no launch", name, got, p.Launches, tc.returns)
 		}
-		if tc.returns == 0 && !p.NeedsStanding {
+		if tc.returns == 0 && !p.NeedsPodsByNode {
 			t.Errorf("%s: the plan asks for no survey, without which the next one would end the drain", name)
 		}
 	}
@@ -88,14 +88,14 @@ func TestAPreferredNodeAffinityKeepsAMachineNeitherForStaticRoomNorForRoomOnMach
 			c.StaticRoom = nil
 			c.Needs[0].Count++
 			pods := map[string]int32{c.Needs[0].ID: 1}
-			c.Standing["other"] = pods
+			c.PodsByNode["other"] = pods
 			c.Machines = append(c.Machines, Machine{ID: "other", Offering: "large", Domain: "a", State: MachineActive, Settled: true, Cost: 1,
-				Allocatable: capacity.Resources{corev1.ResourceCPU: 5000}, Allotment: Allotment{Pods: pods}})
+				Allocatable: capacity.Resources{corev1.ResourceCPU: 5000}, Assignment: Assignment{Pods: pods}})
 		},
 	} {
 		offerings, c := besideStaticRoom(4)
 		c.PreferenceShare = 0.05
-		c.Review = &Review{EvictionPrice: new(0.0)}
+		c.Search = &SearchOptions{EvictionPrice: new(0.0)}
 		c.Needs[0].Profile.Preferences = [][]capacity.Requirement{{{Key: "disk", Operator: capacity.OperatorIn, Values: []string{"ssd"}}}}
 		c.Machines[0].Labels = map[string]string{"disk": "ssd"}
 		change(c)

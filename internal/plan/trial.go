@@ -16,43 +16,43 @@ import (
 // periodic retry, up to five minutes, if the rejecting plugin calls a new node useless. If an older node seemed to have room first, the guarantee
 // needs a launch time of one and a half times policy.settleTime.
 
-// A search for a pool goes in rounds. The pending pods get places on new nodes of the least doubtful pool, as usual. Beside these,
-// nodes without planned pods are launched in pools with other traits. The scheduler uses whichever it accepts, and the rest is
-// reclaimed. All these nodes are trials. The first round has room for all pods in each pool, as far as the budget
-// allows, and later rounds have one node.
+// A search for a pool goes in rounds. The pending pods get places on new nodes of the pool with the lowest risk, as usual. Beside these, nodes
+// without planned pods are launched in pools with other traits. The scheduler uses whichever it accepts, and the rest is reclaimed. All these nodes
+// are trials. The first round has room for all pods in each pool, as far as the budget allows. Later rounds have one node in each pool.
 
 const (
 	// maxTrialPools bounds the pools of a round for pods that have to be in the same domains.
 	maxTrialPools = 8
-	// maxSpareTrials bounds the trials without planned pods in a cluster.
-	maxSpareTrials = 64
-	// spareTrialCores is the fixed part of their budget. It is a number of the cheapest cores, as prices have no fixed unit.
-	spareTrialCores = 1024
+	// maxEmptyTrials bounds the trials without planned pods in a cluster.
+	maxEmptyTrials = 64
+	// emptyTrialCores is the fixed part of their budget. It is a number of the cheapest cores, as prices have no fixed unit.
+	emptyTrialCores = 1024
 )
 
-// markTrials marks the added nodes for pods with a search. If nothing is left to try for some pods, it reports the setback for a pause.
+// markTrials marks the new nodes of needs for which a pool is being searched as trials. If nothing is left to try for a need, it adds the back-off
+// that pauses the search.
 func (p *planner) markTrials() {
-	for _, d := range p.Demands {
-		s := &p.TallyOf(d).Setbacks
-		if s.Paused > 0 && p.Missing(d) > 0 {
-			p.reasons[d.Index].why = whyPaused(s, d)
+	for _, need := range p.Needs {
+		backoffs := &p.StateOf(need).Backoffs
+		if backoffs.Paused > 0 && p.Unplaced(need) > 0 {
+			p.reasons[need.Index].why = whyPaused(backoffs, need)
 		}
-		if s.Need == nil || d.Pending == 0 {
+		if backoffs.Search == nil || need.Pending == 0 {
 			continue
 		}
-		for _, h := range p.AddedHosts() {
-			if h.PodsOf(d) > 0 && !h.Claimed() {
-				model.Assign(p.Placement, &h.Trial, append(h.Trial, d))
+		for _, node := range p.NewNodes() {
+			if node.PodsOf(need) > 0 && !node.Preempts() {
+				model.Assign(p.Placement, &node.TrialFor, append(node.TrialFor, need))
 			}
 		}
-		if p.Missing(d) == 0 || slices.ContainsFunc(p.Hosts, func(h *model.Host) bool { return h.Awaits(d) }) {
+		if p.Unplaced(need) == 0 || slices.ContainsFunc(p.Nodes, func(node *model.Node) bool { return node.AwaitsPodsOf(need) }) {
 			continue
 		}
-		for _, b := range s.Pools {
-			if b.Closed {
-				p.reasons[d.Index].why = whyPaused(s, d)
-				if !s.Need.Closed {
-					p.plan.Setbacks = append(p.plan.Setbacks, p.addSetback(d, Setback{Need: d.ID, Closed: true}))
+		for _, backoff := range backoffs.Pools {
+			if backoff.Closed {
+				p.reasons[need.Index].why = whyPaused(backoffs, need)
+				if !backoffs.Search.Closed {
+					p.plan.SchedulingBackoffs = append(p.plan.SchedulingBackoffs, p.addBackoff(need, SchedulingBackoff{Need: need.ID, Closed: true}))
 				}
 				break
 			}
@@ -60,37 +60,39 @@ func (p *planner) markTrials() {
 	}
 }
 
-// round is the part of a round for pods of a demand that have to be in the same domains.
-type round struct {
+// trialRound is one round of trials, for the pods of a need that have to be in the same domains.
+type trialRound struct {
 	*model.Placement
-	demand *model.Demand
-	within model.Where
-	// hosts are the added nodes with the pods.
-	hosts []*model.Host
+	need   *model.Need
+	within model.NodeFilter
+	// nodes are the new nodes with the pods.
+	nodes []*model.Node
 	pods  int32
-	// spare has the room that is left on the trials without planned pods, if the scheduler accepts them. All rounds share it.
-	spare map[*model.Host]model.Vector
+	// emptyTrials has the trials without planned pods, each with the room that is left if the scheduler accepts it. All rounds share the map.
+	emptyTrials map[*model.Node]model.Vector
 }
 
-// addSpareTrials adds the trials without planned pods. They get the stock and the limits that all other nodes have left.
-func (p *planner) addSpareTrials() {
-	var rounds []*round
-	left := p.spareTrialBudget()
-	spare := map[*model.Host]model.Vector{}
-	for _, h := range p.Hosts {
-		for _, d := range h.Trial {
-			if s := &p.TallyOf(d).Setbacks; !h.Added() || d.Unit.Gang() || len(s.Pools) == 0 || s.Paused >= d.Pending || s.Doubt(h.Pool) == model.DoubtNone {
+// addEmptyTrials adds the trials without planned pods. They get the stock and the limits that all other nodes have left.
+func (p *planner) addEmptyTrials() {
+	var rounds []*trialRound
+	left := p.emptyTrialBudget()
+	spare := map[*model.Node]model.Vector{}
+	for _, node := range p.Nodes {
+		for _, need := range node.TrialFor {
+			backoffs := &p.StateOf(need).Backoffs
+			isSearching := len(backoffs.Pools) > 0 && backoffs.Paused < need.Pending
+			if !node.IsNew() || need.Unit.IsGang() || !isSearching || backoffs.Risk(node.Pool) == model.RiskNone {
 				continue
 			}
-			w := pinned(d, h)
-			i := slices.IndexFunc(rounds, func(r *round) bool { return r.demand == d && slices.Equal(r.within.Labels, w.Labels) })
+			filter := requiredDomains(need, node)
+			i := slices.IndexFunc(rounds, func(r *trialRound) bool { return r.need == need && slices.Equal(r.within.Labels, filter.Labels) })
 			if i < 0 {
 				i = len(rounds)
-				rounds = append(rounds, &round{Placement: p.Placement, demand: d, within: w, spare: spare})
+				rounds = append(rounds, &trialRound{Placement: p.Placement, need: need, within: filter, emptyTrials: spare})
 			}
 			r := rounds[i]
-			r.hosts = append(r.hosts, h)
-			r.pods += h.PodsOf(d)
+			r.nodes = append(r.nodes, node)
+			r.pods += node.PodsOf(need)
 		}
 	}
 	for i, r := range rounds {
@@ -104,64 +106,71 @@ type trialBudget struct {
 	cost  float64
 }
 
-// spareTrialBudget returns what the existing trials leave of the cluster's budget. That budget does not grow with the number of pending pods. It
-// pays for spareTrialCores, and for one node in each pool of a round at the price of the dearest trial with planned pods.
-func (p *planner) spareTrialBudget() trialBudget {
-	left := trialBudget{nodes: maxSpareTrials, cost: spareTrialCores * p.CorePrice}
-	dearest := 0.0
-	for _, h := range p.Hosts {
+// emptyTrialBudget returns what the existing trials leave of the cluster's budget. That budget does not grow with the number of pending pods. It
+// pays for emptyTrialCores, and for one node in each pool of a round at the price of the most expensive trial with planned pods.
+func (p *planner) emptyTrialBudget() trialBudget {
+	left := trialBudget{nodes: maxEmptyTrials, cost: emptyTrialCores * p.CorePrice}
+	mostExpensive := 0.0
+	for _, node := range p.Nodes {
 		switch {
-		case len(h.Trial) == 0:
-		case h.Pods > 0:
-			dearest = max(dearest, h.Cost)
+		case len(node.TrialFor) == 0:
+		case node.Pods > 0:
+			mostExpensive = max(mostExpensive, node.Cost)
 		default:
 			left.nodes--
-			left.cost -= h.Cost
+			left.cost -= node.Cost
 		}
 	}
-	left.cost += maxTrialPools * dearest
+	left.cost += maxTrialPools * mostExpensive
 	return left
 }
 
-// pinned returns the domains of h that the known rules for d may depend on.
-func pinned(d *model.Demand, h *model.Host) (w model.Where) {
-	for _, key := range d.DomainKeys {
-		if !slices.Contains(d.Soft, key) || slices.ContainsFunc(d.Spreads, func(s *model.Spread) bool { return s.Key == key }) {
-			w = w.With(key, h.Shape.Labels[key])
+// requiredDomains returns the domains of the node that the known rules for the need may depend on.
+func requiredDomains(need *model.Need, node *model.Node) (filter model.NodeFilter) {
+	for _, key := range need.DomainKeys {
+		if !slices.Contains(need.SoftSpreadKeys, key) || slices.ContainsFunc(need.DomainSpreads, func(s *model.SpreadConstraint) bool { return s.Key == key }) {
+			filter = filter.With(key, node.Shape.Labels[key])
 		}
 	}
-	return w
+	return filter
 }
 
-// candidate is a pool for a trial, with the number of its nodes that have room for all pods of the round.
-type candidate struct {
+// trialCandidate is a pool for a trial, with the number of its nodes that all pods of the round would need.
+type trialCandidate struct {
 	*model.Pool
 	traits []model.Label
 	nodes  int32
 	// shared is a trial of an earlier round that also has that room; nil if there is none.
-	shared *model.Host
+	shared *model.Node
 }
 
-// extend adds up to most nodes in pools with the traits that the round lacks, and pays for them from the budget. Traits that many pools have come
-// first, such as a zone or a capacity type, and so do pools in which few and cheap nodes have room for the pods.
-func (r *round) extend(most int32, left *trialBudget) {
+// extend adds up to most trials in pools with traits that the round lacks, and pays for them from the budget. Traits that many pools have come first,
+// such as a zone or a capacity type. So do pools in which the pods need only few and cheap nodes.
+func (r *trialRound) extend(most int32, left *trialBudget) {
 	candidates, lacking := r.candidates()
-	s := &r.TallyOf(r.demand).Setbacks
+	backoffs := &r.StateOf(r.need).Backoffs
 	for range maxTrialPools - 1 {
-		best := candidate{}
-		gain := 0.0
+		best := trialCandidate{}
+		bestScore := 0.0
 		for _, c := range candidates {
-			sum := 0
+			coverage := 0
 			for _, trait := range c.traits {
-				sum += lacking[trait]
+				coverage += lacking[trait]
 			}
-			g := float64(sum) / (float64(c.nodes)*float64(c.nodes)*c.Cost + mathutil.Tiny)
-			better := best.Pool == nil || cmp.Or(podneeds.CompareBools(s.Dear(best.Pool), s.Dear(c.Pool)),
-				podneeds.CompareBools(c.shared != nil, best.shared != nil), cmp.Compare(g, gain)) > 0
-			affordable := most > 0 && c.Cost <= left.cost
-			if sum > 0 && better && (c.shared != nil || (affordable && r.Launchable(c.Pool) > 0)) {
+			canLaunch := most > 0 && c.Cost <= left.cost && r.LaunchableNodes(c.Pool) > 0
+			if coverage == 0 || (c.shared == nil && !canLaunch) {
+				continue
+			}
+			score := float64(coverage) / (float64(c.nodes)*float64(c.nodes)*c.Cost + mathutil.Tiny)
+			// Expensive pools come last, and a trial that exists already comes before a launch.
+			isBetter := best.Pool == nil || cmp.Or(
+				podneeds.CompareBools(backoffs.TooExpensive(best.Pool), backoffs.TooExpensive(c.Pool)),
+				podneeds.CompareBools(c.shared != nil, best.shared != nil),
+				cmp.Compare(score, bestScore),
+			) > 0
+			if isBetter {
 				best = c
-				gain = g
+				bestScore = score
 			}
 		}
 		if best.Pool == nil {
@@ -171,18 +180,18 @@ func (r *round) extend(most int32, left *trialBudget) {
 			delete(lacking, trait)
 		}
 		if best.shared != nil {
-			r.try(best.shared)
+			r.addTrial(best.shared)
 			continue
 		}
-		n := min(best.nodes, r.Launchable(best.Pool))
+		n := min(best.nodes, r.LaunchableNodes(best.Pool))
 		// Half of the budget stays for the other pools.
-		if !s.First || n > most || float64(n)*best.Cost > left.cost/2 {
+		if !backoffs.FirstFailure || n > most || float64(n)*best.Cost > left.cost/2 {
 			n = 1
 		}
 		for range n {
-			h := r.Add(best.Pool)
-			r.spare[h] = slices.Clone(h.Free)
-			r.try(h)
+			node := r.AddNode(best.Pool)
+			r.emptyTrials[node] = slices.Clone(node.Free)
+			r.addTrial(node)
 		}
 		most -= n
 		left.nodes -= n
@@ -190,54 +199,57 @@ func (r *round) extend(most int32, left *trialBudget) {
 	}
 }
 
-// try makes a host a trial of the round.
-func (r *round) try(h *model.Host) {
-	model.Assign(r.Placement, &h.Trial, append(h.Trial, r.demand))
-	model.Take(r.spare[h], r.demand, r.pods)
+// addTrial makes a node a trial of the round.
+func (r *trialRound) addTrial(node *model.Node) {
+	model.Assign(r.Placement, &node.TrialFor, append(node.TrialFor, r.need))
+	model.Take(r.emptyTrials[node], r.need, r.pods)
 }
 
 // sharedTrials returns a trial of each pool that has room for all pods of the round. Pods with rules may keep others off their node, so they
 // share none.
-func (r *round) sharedTrials() map[*model.Pool]*model.Host {
-	shared := map[*model.Pool]*model.Host{}
-	for _, h := range r.AddedHosts() {
-		free, isSpare := r.spare[h]
-		if isSpare && !r.demand.Ruled() && !h.Trial[0].Ruled() && !slices.Contains(h.Trial, r.demand) && model.FitCount(free, r.demand) >= r.pods {
-			shared[h.Pool] = h
+func (r *trialRound) sharedTrials() map[*model.Pool]*model.Node {
+	shared := map[*model.Pool]*model.Node{}
+	for _, node := range r.NewNodes() {
+		free, isEmptyTrial := r.emptyTrials[node]
+		if !isEmptyTrial || r.need.HasOwnRules() || node.TrialFor[0].HasOwnRules() {
+			continue
+		}
+		if !slices.Contains(node.TrialFor, r.need) && model.FitCount(free, r.need) >= r.pods {
+			shared[node.Pool] = node
 		}
 	}
 	return shared
 }
 
 // candidates returns the pools that were not tried yet, and how many of them have each trait that the round lacks.
-func (r *round) candidates() (candidates []candidate, lacking map[model.Label]int) {
-	d := r.demand
-	s := &r.TallyOf(r.demand).Setbacks
+func (r *trialRound) candidates() (candidates []trialCandidate, lacking map[model.Label]int) {
+	need := r.need
+	backoffs := &r.StateOf(r.need).Backoffs
 	lacking = map[model.Label]int{}
 	shared := r.sharedTrials()
-	for pl := range r.LaunchablePools(model.Load{Demand: d}) {
-		per := r.RoomOnNew(pl.Shape, d, model.ForEmptyNode)
-		if b := s.Pools[pl.PoolName]; b != nil {
-			per = min(per, b.Pods)
+	for pool := range r.LaunchablePools(model.PodCount{Need: need}) {
+		perNode := r.PodsThatFitOnNew(pool.Shape, need, model.ForEmptyNode)
+		if backoff := backoffs.Pools[pool.PoolName]; backoff != nil {
+			perNode = min(perNode, backoff.Pods)
 		}
-		if per <= 0 || pl.Occupied != nil || !r.within.Allows(pl.Shape) {
+		if perNode <= 0 || pool.Occupied != nil || !r.within.Allows(pool.Shape) {
 			continue
 		}
-		c := candidate{Pool: pl, traits: pl.Traits(), nodes: mathutil.CeilDiv(r.pods, per), shared: shared[pl]}
-		if d.HostSpread != nil {
-			c.nodes = max(c.nodes, int32(len(r.hosts)))
+		c := trialCandidate{Pool: pool, traits: pool.Traits(), nodes: mathutil.CeilDiv(r.pods, perNode), shared: shared[pool]}
+		if need.HostnameSpread != nil {
+			c.nodes = max(c.nodes, int32(len(r.nodes)))
 		}
 		candidates = append(candidates, c)
 		for _, trait := range c.traits {
-			// In the first round, a trait of a failed pool is not worth room for all pods. Later it may help together with others.
-			if !s.First || !s.Suspect[trait] {
+			// In the first round, a trait of a failed pool does not justify room for all pods. Later it may help together with other traits.
+			if !backoffs.FirstFailure || !backoffs.Suspect[trait] {
 				lacking[trait]++
 			}
 		}
 	}
 	// A trait counts as tried only if it has room for all pods.
-	for _, trait := range r.hosts[0].Pool.Traits() {
-		if !slices.ContainsFunc(r.hosts, func(h *model.Host) bool { return !slices.Contains(h.Pool.Traits(), trait) }) {
+	for _, trait := range r.nodes[0].Pool.Traits() {
+		if !slices.ContainsFunc(r.nodes, func(node *model.Node) bool { return !slices.Contains(node.Pool.Traits(), trait) }) {
 			delete(lacking, trait)
 		}
 	}
@@ -245,12 +257,12 @@ func (r *round) candidates() (candidates []candidate, lacking map[model.Label]in
 }
 
 // whyPaused returns the reason for a verdict while the search pauses.
-func whyPaused(s *model.Setbacks, d *model.Demand) string {
+func whyPaused(backoffs *model.Backoffs, need *model.Need) string {
 	var tried []string
-	for _, at := range slices.SortedFunc(maps.Keys(s.Pools), model.PoolName.Compare) {
-		if s.Failed(at) {
+	for _, at := range slices.SortedFunc(maps.Keys(backoffs.Pools), model.PoolName.Compare) {
+		if backoffs.Failed(at) {
 			tried = append(tried, at.OfferingName+" in "+at.Domain)
 		}
 	}
-	return fmt.Sprintf("%d pod(s) stay pending although there was room for them on %s", d.Pending, cmp.Or(firstFew(tried, " "), "new nodes"))
+	return fmt.Sprintf("%d pod(s) stay pending although there was room for them on %s", need.Pending, cmp.Or(firstFew(tried, " "), "new nodes"))
 }

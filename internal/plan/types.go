@@ -22,7 +22,7 @@ const (
 	MachineReclaiming MachineState = "Reclaiming"
 )
 
-// Machine is a node of the cluster that the autoscaler owns, or one on its way.
+// Machine is a node of the cluster that the autoscaler owns, or one that is starting.
 type Machine struct {
 	ID       string
 	Offering string // capacity.Offering.Name
@@ -33,42 +33,43 @@ type Machine struct {
 	Allocatable capacity.Resources
 	Taints      []corev1.Taint
 	Cost        float64
-	// Allotment is that of the last plan. It keeps plans stable: at constant demand a plan repeats the last one.
-	Allotment Allotment
-	// Settled: the machine has been Active for long enough that the scheduler has placed pods on it.
+	// Assignment is the machine's assignment in the last plan. It keeps plans stable: if the needs do not change, a plan repeats the last one.
+	Assignment Assignment
+	// Settled is true if the machine has been Active for long enough that the scheduler has placed pods on it.
 	Settled bool
-	// Reused: pods have been expected here since a time long after it became Active. If they stay pending, the cause may be the
-	// machine's state, such as a cordon, so this shows nothing about its pool.
+	// Reused is true if pods were planned here long after the machine became Active. If they stay pending, the cause may be the machine's state, such
+	// as a cordon. So that shows nothing about its pool.
 	Reused bool
-	// Trial is that of its Launch, and then that of the last plan's Trials. It need not be stored.
+	// Trial is Launch.Trial at first, and then the machine's entry in the last plan's Trials. It need not be stored.
 	Trial []string
-	// ReclaimRefused: the cluster has recently refused to reclaim it.
+	// ReclaimRefused is true if the cluster has recently refused to reclaim the machine.
 	ReclaimRefused bool
-	// Unschedulable: its node is cordoned or not Ready. It keeps its pods, and gets no others.
+	// Unschedulable is true if its node is cordoned or not Ready. It keeps its pods, and gets no others.
 	Unschedulable bool
 	// Group is its key in Cluster.GroupMoves, if it has one.
 	Group string
 	// NoMerge leaves it out of merges, as its budget would soon stop their drains.
 	NoMerge bool
-	// NoStaticRoom: no saving moves its pods to Cluster.StaticRoom.
+	// NoStaticRoom keeps a consolidation from moving the machine's pods to Cluster.StaticRoom.
 	NoStaticRoom bool
 	// Retiring is its entry in the last plan's Retiring, if it had one. It need not be stored.
 	Retiring *Retiring
-	// SavingLasts is how long a saving from moving its pods is likely to last. It is used only with a Review.
-	SavingLasts time.Duration
+	// SavingsHorizon is how long the savings from moving the machine's pods are likely to last. It is used only with Cluster.Search.
+	SavingsHorizon time.Duration
 }
 
-// Allotment is what the caller stores for a machine between plans.
-type Allotment struct {
+// Assignment has the pods that are planned on a machine. The caller stores it between plans.
+type Assignment struct {
 	// Pods is how many pods of each need are planned on the machine, by ID.
 	Pods map[string]int32 `json:"pods,omitempty"`
 	// Full are the IDs of needs of which the scheduler has placed fewer pods here than planned. It is cleared when pods leave the machine.
 	Full []string `json:"full,omitempty"`
-	// Leaving: the pods will move, and the machine will be reclaimed.
+	// Leaving is true if the pods will move, and the machine will be reclaimed.
 	Leaving bool `json:"leaving,omitempty"`
-	// Keeps is set while pods that a consolidation has moved here must not move again. Its value is the highest worth that
-	// the machine's pods have had since then, in thousandths of the machine's cost.
-	Keeps int32 `json:"keeps,omitempty"`
+	// TargetUsage is positive while the machine is the target of a consolidation, so that its pods must not move again. It is the highest minimum
+	// cost that the machine's pods have had since then, in thousandths of the machine's cost. For a machine that was launched as a target, it starts
+	// at 1.
+	TargetUsage int32 `json:"keeps,omitempty"`
 }
 
 // Cluster is the input for the plan of a cluster besides the offerings.
@@ -100,47 +101,46 @@ type Cluster struct {
 	Replaced []Machine
 	// Barred lists the offerings that the cluster may not use. The plan is made as if they did not exist.
 	Barred []string
-	// SameStock has the offerings that are launched from the stock of another one, with the name of that one. Reserved, Occupied and Rivals
+	// SameStock has the offerings that are launched from the stock of another one, with the name of that one. Reserved, Occupied and Competitors
 	// name only that one. It has to be equal for all clusters in a call of Fleet.
 	SameStock map[string]string
 	// Reserved are machines that only this cluster may launch, by offering and domain. They are not part of Domain.Available.
 	Reserved map[string]map[string]int32
-	// Standing is how many pods run on each machine, by machine and need, or nil if unknown. Pods that must not move also
-	// count under the need "".
-	Standing map[string]map[string]int32
-	// Replicas has, by machine, the services without a rule that run there and on another machine. A saving leaves each on two nodes.
+	// PodsByNode is how many pods run on each machine, by machine and need, or nil if unknown. Pods that must not move also count under the need "".
+	PodsByNode map[string]map[string]int32
+	// Replicas has, by machine, the services without a rule that run there and on another machine. A consolidation leaves each on two nodes.
 	Replicas map[string]podneeds.Replicas
-	// StaticRoom is free room on nodes that the autoscaler does not own. A saving may move running pods there, if Standing is known.
+	// StaticRoom is free room on nodes that the autoscaler does not own. A consolidation may move running pods there, if PodsByNode is known.
 	StaticRoom []podneeds.StaticNode
 	// EvictionWeights is what the eviction of all pods of a machine counts, by machine. Without an entry, each pod counts 1.
 	EvictionWeights map[string]float64
-	// Correct: adjust the plan to pods that run elsewhere than planned, because their scheduler does not read plans or has
-	// bound no pod for a while. Otherwise pending pods are still expected at their planned places.
-	Correct bool
-	// IgnoresPlans: most pending pods have a scheduler that does not read plans.
+	// FollowRunningPods adjusts the plan to pods that run elsewhere than planned. The caller sets it if the pods' scheduler does not read plans, or
+	// has bound no pod for a while. Otherwise pending pods are still expected at their planned places.
+	FollowRunningPods bool
+	// IgnoresPlans is true if most pending pods have a scheduler that does not read plans.
 	IgnoresPlans bool
 	// Consolidate allows moving pods to save cost, off at most MaxMoves machines at a time; 0: any number.
 	Consolidate bool
 	MaxMoves    int32
 	// GroupMoves is such a limit for the machines of each Machine.Group. Here 0 allows none, and a group without an entry has no limit.
 	GroupMoves map[string]int32
-	// Review controls the search for savings. Without it, every plan searches, evictions are free, no machines are merged, and only
-	// those without planned pods retire.
-	Review *Review
+	// Search controls the search for consolidations. Without it, every plan searches, evictions are free, no machines are merged, and only those
+	// without planned pods retire.
+	Search *SearchOptions
 	// Limits for launches.
 	Limits []Limit
-	// Setbacks that earlier plans have returned. The caller sets Closed, for a pause that becomes longer each time.
-	Setbacks []Setback
+	// SchedulingBackoffs are those that earlier plans have returned. The caller sets Closed, for a pause that becomes longer each time.
+	SchedulingBackoffs []SchedulingBackoff
 	// Paused has, by need, for how many of its pending pods nothing is launched.
 	Paused map[string]int32
-	// Unpaused lists the domains to which Paused does not apply unless the need has a setback there, by offering.
+	// Unpaused lists the domains to which Paused does not apply unless the need has a back-off there, by offering.
 	Unpaused map[string][]string
 	// Weight is the cluster's weight when scarce stock is divided. 0 is treated as 1.
 	Weight float64
 	// Guaranteed is how many machines of each scarce pool it gets before other clusters get more for the same priority.
 	Guaranteed int32
 	// MaxPriority is the highest priority with which its pods get scarce machines before those of other clusters. nil: there is no limit.
-	// The priorities in Plan.Wants are limited, too. Within the cluster, pods keep their order.
+	// The priorities in Plan.Shortfalls are limited, too. Within the cluster, pods keep their order.
 	MaxPriority *int32
 	// EndsSooner ranks prepaid offerings by their end, from 0 for those that end last. Of equal offerings, the lowest rank is launched first.
 	EndsSooner map[string]int
@@ -151,37 +151,36 @@ type Cluster struct {
 	NodeCost *float64
 	// PreferenceShare is how much more a node may cost if pods prefer it, as a part of the price.
 	PreferenceShare float64
-	// Growth is how many further pods each need may soon have, by ID. No node is launched for them, but free room for them makes a node
-	// worth more.
+	// Growth is how many further pods each need may soon have, by ID. No node is launched for them, but a node with free room for them may cost more.
 	Growth map[string]float64
-	// SecondNode: new pods with a rule by host name get at least two nodes, also if that costs more.
+	// SecondNode gives new pods with a spread constraint by host name at least two nodes, even if that costs more.
 	SecondNode bool
-	// SharesStock: other clusters use the offerings too. Verdicts then contain only rounded numbers of free nodes.
+	// SharesStock is true if other clusters use the offerings too. Verdicts then contain only rounded numbers of free nodes.
 	SharesStock bool
 	// Occupied are machines that other clusters would give up. They are used only for needs that have no other place.
 	Occupied []Occupied
 	// Idle are empty machines of other clusters, which they give up on request. Plan.Claims has those that pods get. Prepaid ones are used before billed stock.
 	Idle []Occupied
-	// Rivals are the clusters of the whole fleet that wait for machines. Fleet uses those of its last cluster, which are the latest.
-	Rivals []Rival
-	// Memory is that of an earlier plan of the cluster, usually the last; it may be empty. It need not be stored. It refers to the maps and
+	// Competitors are the clusters of the whole fleet that wait for machines. Fleet uses those of its last cluster, which are the latest.
+	Competitors []Competitor
+	// Memory is from an earlier plan of the cluster, usually the last; it may be empty. It need not be stored. It refers to the maps and
 	// slices of that plan and its input, so the caller must not have modified them.
 	Memory Memory `json:"-"`
 }
 
-// Review says how a plan searches for machines whose pods could move.
-type Review struct {
-	// Skip: the plan does not search. The machines of the last search keep retiring.
+// SearchOptions says how a plan searches for consolidations.
+type SearchOptions struct {
+	// Skip is true if the plan does not search. The machines of the last search keep retiring.
 	Skip bool
-	// Merge: it also searches for sets of machines that a cheaper set could replace, which takes longer.
+	// Merge also lets it search for sets of machines that a cheaper set could replace, which takes longer.
 	Merge bool
-	// EvictionPrice is the price of an eviction of weight 1. nil: that of one core for evictionHours.
+	// EvictionPrice is the price of an eviction of weight 1. If it is nil, that is the price of one core for evictionHours.
 	EvictionPrice *float64
-	// Step is for how many machines at a time a saving launches nodes, as the others would wait idle for the drains; 0: for any number.
-	Step int32
-	// MaxLoads divides the search among several plans. Each examines machines until they have so many entries in their Allotment.Pods, and
-	// the next one goes on from its Memory. 0: each plan examines all machines.
-	MaxLoads int
+	// MaxReplacements is for how many machines at a time a consolidation launches nodes. Further nodes would wait idle for the drains. 0 means any number.
+	MaxReplacements int32
+	// BatchSize divides the search among several plans. Each plan examines machines until they have so many entries in their Assignment.Pods. The
+	// next plan continues from its Memory. With 0, each plan examines all machines.
+	BatchSize int
 }
 
 // Occupied are machines of other clusters. Only needs with a priority above Priority may get them.
@@ -220,10 +219,10 @@ const (
 	UnitCapacity Unit = "capacity"
 )
 
-// Setback limits launches for a need whose pods stayed pending although the plan had room for them.
-type Setback struct {
+// SchedulingBackoff limits launches for a need whose pods stayed pending although the plan had room for them.
+type SchedulingBackoff struct {
 	Need string
-	// Offering and Domain of the nodes. Empty: other pools are searched for the need's pending pods.
+	// Offering and Domain name the pool to which it applies. If they are empty, the planner searches other pools for the need's pending pods.
 	Offering, Domain string
 	// Pods is the most pods of the need that a node there has had.
 	Pods int32
@@ -231,20 +230,20 @@ type Setback struct {
 	// node at a time may be launched to test whether it gets pods now. Without an Offering: the search pauses.
 	Closed bool
 	// HostPort: a node did not help, and an Expected DaemonSet uses a host port that the pods need. No further node is launched where the
-	// DaemonSet would run. As this may not be the cause, the caller clears the setback after a long pause.
+	// DaemonSet would run. As this may not be the cause, the caller clears the back-off after a long pause.
 	HostPort bool
 }
 
 // Launch is a machine to launch.
 type Launch struct {
 	Offering, Domain string
-	Allotment        Allotment
+	Assignment       Assignment
 	// Trial are the IDs of needs for which the machine shows whether its pool gets their pods. It need not have planned pods.
 	Trial []string
 	// Labels are the values of the offering's Choices, where they differ from its labels.
 	Labels map[string]string
-	// Alternatives are Interchangeable offerings whose nodes also hold the pods, at about the same price. The cheapest is first.
-	// Dearer ones are included as far as MinValues needs them, and for spot until there are 15 offerings. If there are too few, the machine is
+	// Alternatives are FreelyPackable offerings whose nodes also hold the pods, at about the same price. The cheapest is first.
+	// More expensive ones are included as far as MinValues needs them, and for spot until there are 15 offerings. If there are too few, the machine is
 	// launched anyway.
 	Alternatives []string
 	// OtherDomains are further domains in which the provider may launch Offering or any of the Alternatives.
@@ -259,8 +258,8 @@ type ReclaimSet struct {
 	Surplus          []string
 	Count            int32
 	Reason           string
-	// Saving is what the cluster costs less per hour for each machine that is reclaimed.
-	Saving float64
+	// Savings is the hourly cost that the cluster saves for each machine that is reclaimed.
+	Savings float64
 	// Cause is RemovalSurplus or RemovalConsolidated. Empty counts as RemovalSurplus.
 	Cause capacity.RemovalCause
 	// Targets are the machines that get the pods of a consolidation, each with all pods that the plan has there, by need.
@@ -282,7 +281,7 @@ type Verdict struct {
 	NeedID   string
 	State    VerdictState
 	Met      int32 // on Active machines
-	InFlight int32 // on machines on their way, including those of this plan
+	InFlight int32 // on starting machines, including those of this plan
 	Short    int32
 	Reason   string
 	// Nearest is the offering that almost fits, if the need is short.
@@ -294,31 +293,31 @@ type Plan struct {
 	Launches []Launch
 	// Claims are Occupied machines that the cluster needs, one for each entry. Their pods count as short until the machines are free.
 	Claims []Occupied
-	// Wants are the machines that pods that are short would use, by pool and priority.
-	Wants    []Want
-	Reclaims []ReclaimSet
+	// Shortfalls are the machines that pods without a place would use, by pool and priority.
+	Shortfalls []Shortfall
+	Reclaims   []ReclaimSet
 	// Cancel lists the IDs of in-flight machines that are not needed any more.
 	Cancel []string
 	// Withheld are the reclaims that a Held cluster would have. They must not be carried out, only shown with their reason.
 	Withheld []ReclaimSet
-	// Allotments is the new Machine.Allotment of every machine that existed, by machine id. If the cluster had a Memory, they may share
+	// Assignments is the new Machine.Assignment of every machine that existed, by machine id. If the cluster had a Memory, they may share
 	// their maps with the cluster.
-	Allotments map[string]Allotment
+	Assignments map[string]Assignment
 	// Trials is the new Machine.Trial, by machine ID.
 	Trials   map[string][]string
 	Verdicts []Verdict
-	// NeedsStanding: the next plan needs Standing, because the cluster costs more than necessary or pods run elsewhere than planned.
-	NeedsStanding bool
-	// Wasteful: moving pods would save enough. Pods move only if Cluster.Consolidate is set.
-	Wasteful bool
-	// Unfinished: Review.Step has left a part of the saving to later plans.
-	Unfinished bool
-	// Reviewed: the search for savings has not been skipped, and did not lack Standing.
-	Reviewed bool
-	// SearchContinues: Review.MaxLoads has left machines to the next search.
+	// NeedsPodsByNode is true if the next plan needs Cluster.PodsByNode, because the cluster costs more than necessary or pods run elsewhere than planned.
+	NeedsPodsByNode bool
+	// FoundSavings is true if moving pods would save enough. Pods move only if Cluster.Consolidate is set.
+	FoundSavings bool
+	// ConsolidationContinues is true if SearchOptions.MaxReplacements has left a part of the consolidation to later plans.
+	ConsolidationContinues bool
+	// Searched is true if the search for consolidations was not skipped, and did not lack Cluster.PodsByNode.
+	Searched bool
+	// SearchContinues is true if SearchOptions.BatchSize has left machines to the next search.
 	SearchContinues bool
-	// Setbacks are the new setbacks.
-	Setbacks []Setback
+	// SchedulingBackoffs are the back-offs that this plan has added.
+	SchedulingBackoffs []SchedulingBackoff
 	// Retiring are the machines that should get no new pods, sorted by ID.
 	Retiring []Retiring
 	// Memory is for the next Cluster.Memory.
@@ -328,12 +327,12 @@ type Plan struct {
 // Retiring is a machine that should run empty.
 type Retiring struct {
 	Machine string
-	// Saving is per hour, and Price is that of evicting its pods.
-	Saving, Price float64
-	// Fits: the pods fit on other machines now. Otherwise it is one of the least used machines, and some of its pods have to end first.
+	// Savings is per hour. EvictionPrice is the price of evicting the machine's pods.
+	Savings, EvictionPrice float64
+	// Fits is true if the pods fit on other machines now. Otherwise it is one of the least used machines, and some of its pods have to end first.
 	Fits bool
-	// Untainted: it must get no taint now, as pods need it for their spread or their rank, or a consolidation moves pods there.
+	// Untainted is true if it must get no taint now, because pods need it for their spread or their rank, or a consolidation moves pods there.
 	Untainted bool
-	// Oversized: it is large, and a node for a third of its price could be launched for its pods. It stays so up to half of its price.
+	// Oversized is true if it is large, and a node for a third of its price could be launched for its pods. It stays oversized up to half of its price.
 	Oversized bool
 }

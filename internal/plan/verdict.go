@@ -18,74 +18,74 @@ import (
 const allPlaced = "all pods have a place on nodes that are up"
 
 // verdicts returns the verdict for each need of the cluster, sorted by ID.
-func verdicts(p *placer, resting iter.Seq[*podneeds.Need]) []Verdict {
+func verdicts(p *placer, unchanged iter.Seq[*podneeds.Need]) []Verdict {
 	reasons := p.reasons
-	list := make([]Verdict, len(p.Demands), len(p.in.Needs))
-	claimed := make([]int32, len(p.Demands))
-	for _, h := range p.Hosts {
-		for _, l := range h.Loads {
-			switch i := l.Demand.Index; {
-			case h.Claimed():
-				claimed[i] += l.Pods
-			case h.State() == model.StateInFlight:
-				list[i].InFlight += l.Pods
+	list := make([]Verdict, len(p.Needs), len(p.in.Needs))
+	claimed := make([]int32, len(p.Needs))
+	for _, node := range p.Nodes {
+		for _, count := range node.PodCounts {
+			switch i := count.Need.Index; {
+			case node.Preempts():
+				claimed[i] += count.Pods
+			case node.State() == model.StateInFlight:
+				list[i].InFlight += count.Pods
 			default:
-				list[i].Met += l.Pods
+				list[i].Met += count.Pods
 			}
 		}
 	}
-	for i, d := range p.Demands {
+	for i, need := range p.Needs {
 		v := &list[i]
-		v.NeedID = d.ID
-		v.Short = p.Missing(d) + claimed[i]
+		v.NeedID = need.ID
+		v.Short = p.Unplaced(need) + claimed[i]
 		switch {
 		case claimed[i] > 0:
 			v.State = VerdictShort
 			v.Reason = fmt.Sprintf("%d pods wait for nodes that are still in use", claimed[i])
 		case v.Short > 0:
-			why, nearest := shortage{p: p, d: d}.explain()
+			why, nearest := shortage{p: p, d: need}.explain()
 			v.State = VerdictShort
 			v.Reason = cmp.Or(reasons[i].why, why)
 			v.Nearest = cmp.Or(reasons[i].nearest, nearest)
 		case v.InFlight > 0:
 			v.State = VerdictInFlight
-			v.Reason = fmt.Sprintf("%d of %d pods wait for nodes on their way", v.InFlight, d.Count)
-			if p.TallyOf(d).Need != nil {
+			v.Reason = fmt.Sprintf("%d of %d pods wait for nodes on their way", v.InFlight, need.Count)
+			if p.StateOf(need).Search != nil {
 				v.Reason += "; earlier nodes did not help, so these are trials"
 			}
 			if key := reasons[i].fewValues; key != "" {
 				v.Reason += "; the offerings that can run them have fewer values of " + key + " than minValues asks for"
 			}
-		case d.Pending > 0:
+		case need.Pending > 0:
 			v.State = VerdictMet
 			v.Reason = fmt.Sprintf("%d of %d pods wait for the scheduler, which has room for them on nodes that are up; "+
-				"if it does not bind them, other nodes are launched", d.Pending, d.Count)
+				"if it does not bind them, other nodes are launched", need.Pending, need.Count)
 		default:
 			v.State = VerdictMet
 			v.Reason = allPlaced
 		}
 	}
-	for n := range resting {
+	for n := range unchanged {
 		list = append(list, Verdict{NeedID: n.ID, State: VerdictMet, Met: max(n.Count, 0), Reason: allPlaced})
 	}
 	slices.SortFunc(list, func(a, b Verdict) int { return cmp.Compare(a.NeedID, b.NeedID) })
 	return list
 }
 
-// shortage explains why no nodes are launched for a demand.
+// shortage explains why no nodes are launched for a need.
 type shortage struct {
 	p *placer
-	d *model.Demand
+	d *model.Need
 }
 
 // explain returns the reason, and the offering that would fit after the smallest change to the pods.
 func (s shortage) explain() (why, nearest string) {
-	if len(s.p.Pools) == 0 {
+	if len(s.p.Shortlist) == 0 {
 		return "there is no offering", ""
 	}
-	obstacles := make([]obstacle, len(s.p.Pools))
-	for i, pl := range s.p.Pools {
-		obstacles[i] = s.obstacle(pl)
+	obstacles := make([]obstacle, len(s.p.Shortlist))
+	for i, pool := range s.p.Shortlist {
+		obstacles[i] = s.obstacle(pool)
 	}
 	best := slices.MinFunc(obstacles, compareObstacles)
 	switch {
@@ -116,7 +116,7 @@ type obstacle struct {
 	why  string
 	// changes counts what has to change in the pods: each requirement, the tolerations, and the requests.
 	changes int
-	// tooSmall: a node has too little of a resource. lacksResource: it has none of one, such as a GPU.
+	// tooSmall is true if a node has too little of a resource. lacksResource: it has none of one, such as a GPU.
 	tooSmall, lacksResource bool
 }
 
@@ -129,19 +129,19 @@ func compareObstacles(a, b obstacle) int {
 }
 
 // obstacle returns the first rule that a pool fails. If that is about labels or taints, it also looks at the later rules.
-func (s shortage) obstacle(pl *model.Pool) obstacle {
-	o := s.firstObstacle(pl)
-	for _, i := range s.d.Dims {
-		o.tooSmall = o.tooSmall || pl.Shape.Room[i] < s.d.Request[i]
-		o.lacksResource = o.lacksResource || (pl.Shape.Capacity[i] <= 0 && pl.Shape.Room[i] < s.d.Request[i])
+func (s shortage) obstacle(pool *model.Pool) obstacle {
+	o := s.firstObstacle(pool)
+	for _, i := range s.d.RequestedIndexes {
+		o.tooSmall = o.tooSmall || pool.Shape.Room[i] < s.d.Request[i]
+		o.lacksResource = o.lacksResource || (pool.Shape.Capacity[i] <= 0 && pool.Shape.Room[i] < s.d.Request[i])
 	}
-	taint := podneeds.FirstUntolerated(s.d.Profile.Tolerations, pl.Shape.Taints)
+	taint := podneeds.FirstUntolerated(s.d.Profile.Tolerations, pool.Shape.Taints)
 	if o.rule == model.CheckLabels && taint != nil {
 		o.changes++
 		o.why += ", and the pods do not tolerate its taint " + taint.ToString()
 	}
 	if o.rule == model.CheckTaints && !o.tooSmall && s.d.Profile.Devices != nil {
-		o.why = fmt.Sprintf("the pods claim devices; %s has such devices, but the pods do not tolerate its taint %s", pl.OfferingName, taint.ToString())
+		o.why = fmt.Sprintf("the pods claim devices; %s has such devices, but the pods do not tolerate its taint %s", pool.OfferingName, taint.ToString())
 	}
 	if o.tooSmall && o.rule != model.CheckResources {
 		o.changes++
@@ -152,23 +152,23 @@ func (s shortage) obstacle(pl *model.Pool) obstacle {
 	return o
 }
 
-func (s shortage) firstObstacle(pl *model.Pool) obstacle {
-	d := s.d
-	sh := pl.Shape
-	name := pl.OfferingName
-	_, rule := s.p.Admits(model.NewHost(pl), d, model.ForAnyNode|model.CheckPorts|model.CheckExpectedPorts)
-	o := obstacle{pool: pl, rule: rule, changes: 1}
+func (s shortage) firstObstacle(pool *model.Pool) obstacle {
+	need := s.d
+	shape := pool.Shape
+	name := pool.OfferingName
+	_, rule := s.p.Admits(model.NewDraft(pool), need, model.ForAnyNode|model.CheckPorts|model.CheckExpectedPorts)
+	o := obstacle{pool: pool, rule: rule, changes: 1}
 	switch rule {
 	case model.CheckLabels:
-		unmet := slices.DeleteFunc(slices.Clone(d.Profile.Requirements), func(r capacity.Requirement) bool { return r.Matches(sh.Labels) })
+		unmet := slices.DeleteFunc(slices.Clone(need.Profile.Requirements), func(r capacity.Requirement) bool { return r.Matches(shape.Labels) })
 		o.changes = max(len(unmet), 1)
 		o.why = fmt.Sprintf("%s fails %s", name, join(unmet, ", ", capacity.Requirement.String))
 	case model.CheckTaints:
-		o.why = fmt.Sprintf("the pods do not tolerate the taint %s of %s", podneeds.FirstUntolerated(d.Profile.Tolerations, sh.Taints).ToString(), name)
+		o.why = fmt.Sprintf("the pods do not tolerate the taint %s of %s", podneeds.FirstUntolerated(need.Profile.Tolerations, shape.Taints).ToString(), name)
 	case model.CheckTopologyKeys:
 		o.why = fmt.Sprintf("nodes of %s do not have the topology labels that the pods ask for", name)
-		for _, c := range d.Spreads {
-			if _, labelled := sh.Labels[c.Key]; !labelled {
+		for _, c := range need.DomainSpreads {
+			if _, labelled := shape.Labels[c.Key]; !labelled {
 				o.why = fmt.Sprintf("the pods spread over %s, and no offering that they could use has this label", c.Key)
 			}
 		}
@@ -176,9 +176,9 @@ func (s shortage) firstObstacle(pl *model.Pool) obstacle {
 		o.rule = model.CheckPorts
 		o.why = fmt.Sprintf("a DaemonSet on nodes of %s has a host port that the pods ask for", name)
 	case model.CheckResources:
-		return s.tooLarge(pl)
+		return s.tooLarge(pool)
 	case model.CheckExclusions:
-		o.why = fmt.Sprintf("the scheduler's filters reject new nodes of all offerings that fit, such as %s in %s", name, pl.Domain)
+		o.why = fmt.Sprintf("the scheduler's filters reject new nodes of all offerings that fit, such as %s in %s", name, pool.Domain)
 	case 0:
 		o.rule = noStock
 		o.changes = 0
@@ -189,27 +189,27 @@ func (s shortage) firstObstacle(pl *model.Pool) obstacle {
 }
 
 // tooLarge returns the obstacle for the resource that an empty node lacks most of.
-func (s shortage) tooLarge(pl *model.Pool) obstacle {
-	d := s.d
-	sh := pl.Shape
-	f := obstacle{pool: pl, rule: model.CheckResources, changes: 1}
-	for _, i := range d.Dims {
-		lack := 1 - float64(max(0, sh.Room[i]))/float64(d.Request[i])
+func (s shortage) tooLarge(pool *model.Pool) obstacle {
+	need := s.d
+	shape := pool.Shape
+	f := obstacle{pool: pool, rule: model.CheckResources, changes: 1}
+	for _, i := range need.RequestedIndexes {
+		lack := 1 - float64(max(0, shape.Room[i]))/float64(need.Request[i])
 		if lack <= f.lack {
 			continue
 		}
 		resource := s.p.Space.Names[i]
 		if i == model.UnofferedIndex {
-			resource = d.Unoffered
+			resource = need.Unoffered
 		}
 		text := func(v int64) string { return capacity.Resources{resource: v}.Strings()[string(resource)] }
 		f.lack = lack
-		if sh.Capacity[i] >= d.Request[i] {
+		if shape.Capacity[i] >= need.Request[i] {
 			f.why = fmt.Sprintf("a pod asks for %s of %s; %s has %s but DaemonSets take %s of it",
-				text(d.Request[i]), resource, pl.OfferingName, text(sh.Capacity[i]), text(sh.Capacity[i]-sh.Room[i]))
+				text(need.Request[i]), resource, pool.OfferingName, text(shape.Capacity[i]), text(shape.Capacity[i]-shape.Room[i]))
 		} else {
 			f.why = fmt.Sprintf("a pod asks for %s of %s; %s, the largest that fits otherwise, has %s",
-				text(d.Request[i]), resource, pl.OfferingName, cmp.Or(text(sh.Capacity[i]), "none"))
+				text(need.Request[i]), resource, pool.OfferingName, cmp.Or(text(shape.Capacity[i]), "none"))
 		}
 	}
 	return f
@@ -233,45 +233,45 @@ func (c *Cluster) round(n int32) int32 {
 // outOfStock returns why no node can be launched although some offerings fit, with the names of those offerings.
 func (s shortage) outOfStock() string {
 	p := s.p
-	d := s.d
+	need := s.d
 	domains := map[string][]string{}
-	for pl := range p.AcceptingPools(d) {
-		if !pl.Open(d.Profile.Priority) || p.RoomOnNew(pl.Shape, d, model.ForEmptyNode|model.BetweenPods) == 0 {
+	for pool := range p.AcceptingPools(need) {
+		if !pool.AllowsPriority(need.Profile.Priority) || p.PodsThatFitOnNew(pool.Shape, need, model.ForEmptyNode|model.BetweenPods) == 0 {
 			continue
 		}
-		if _, running := p.Probing(d, pl); running {
+		if _, running := p.SingleTrial(need, pool); running {
 			return "earlier nodes did not help: one more is tried before others follow"
 		}
-		for j, part := range pl.Uses {
-			if p.Stock[pl.Index] > 0 && part > 0 && p.Left[j]+mathutil.Tiny < part {
-				return p.limitReached(j, d)
+		for j, part := range pool.LimitUses {
+			if p.Stock[pool.Index] > 0 && part > 0 && p.LimitsLeft[j]+mathutil.Tiny < part {
+				return p.limitReached(j, need)
 			}
 		}
-		if pl.Occupied == nil {
-			domains[pl.OfferingName] = append(domains[pl.OfferingName], pl.Domain)
+		if pool.Occupied == nil {
+			domains[pool.OfferingName] = append(domains[pool.OfferingName], pool.Domain)
 		}
 	}
 	texts := mathutil.SortedKeys(domains)
-	for i, name := range texts[:min(len(texts), listed)] {
+	for i, name := range texts[:min(len(texts), maxListed)] {
 		slices.Sort(domains[name])
 		texts[i] = fmt.Sprintf("%s (%s)", name, firstFew(domains[name], " "))
 	}
 	why := "no stock left of " + firstFew(texts, ", ")
-	if len(d.Profile.Exclusions) > 0 {
+	if len(need.Profile.Exclusions) > 0 {
 		why += "; the scheduler's filters reject other nodes"
 	}
 	return why
 }
 
-// listed is how many entries of a list a reason names.
-const listed = 3
+// maxListed is how many entries of a list a reason names.
+const maxListed = 3
 
 // firstFew lists the first texts, followed by the separator and the number of the others.
 func firstFew(texts []string, separator string) string {
-	if len(texts) <= listed {
+	if len(texts) <= maxListed {
 		return strings.Join(texts, ", ")
 	}
-	return fmt.Sprintf("%s%sand %d more", strings.Join(texts[:listed], ", "), separator, len(texts)-listed)
+	return fmt.Sprintf("%s%sand %d more", strings.Join(texts[:maxListed], ", "), separator, len(texts)-maxListed)
 }
 
 func join[T any](list []T, separator string, text func(T) string) string {
@@ -282,33 +282,35 @@ func join[T any](list []T, separator string, text func(T) string) string {
 	return strings.Join(texts, separator)
 }
 
-// whyApart returns which affinity or anti-affinity keeps pods of d off all new nodes that would accept them otherwise; empty if there is none.
-func (p *placer) whyApart(d *model.Demand) string {
-	var blocked *model.Host
-	for _, pl := range p.Pools {
-		if p.RoomOnNew(pl.Shape, d, model.ForEmptyNode) == 0 {
+// affinityReason returns which affinity or anti-affinity keeps pods of the need off all new nodes that would accept them otherwise; empty if there is none.
+func (p *placer) affinityReason(need *model.Need) string {
+	var blocked *model.Node
+	for _, pool := range p.Shortlist {
+		if p.PodsThatFitOnNew(pool.Shape, need, model.ForEmptyNode) == 0 {
 			continue
 		}
-		blocked = model.NewHost(pl)
-		if p.Room(blocked, d, model.BetweenPods) > 0 {
+		blocked = model.NewDraft(pool)
+		if p.PodsThatFit(blocked, need, model.BetweenPods) > 0 {
 			return ""
 		}
 	}
 	if blocked == nil {
 		return ""
 	}
-	for i := range d.Joins {
-		r := &d.Joins[i]
-		if len(r.Demands)+len(r.Others) == 0 && !slices.ContainsFunc(p.in.Daemons, func(daemon podneeds.Daemon) bool { return slices.Contains(daemon.Sets, r.Name) }) {
+	for i := range need.Affinities {
+		r := &need.Affinities[i]
+		if len(r.Needs)+len(r.Others) == 0 && !slices.ContainsFunc(p.in.Daemons,
+			func(daemon podneeds.Daemon) bool { return slices.Contains(daemon.Sets, r.Name) }) {
 			return "the affinity of the pods selects no other pod: start the selected pods, or correct the selector"
 		}
-		if joined := p.Joined(blocked, r); !joined && r.Key == model.HostnameKey {
+		if joined := p.MeetsAffinity(blocked, r); !joined && r.Key == model.HostnameKey {
 			return "the pods have to run on the node of a pod that their affinity selects, and no such node has room"
 		} else if !joined {
 			return fmt.Sprintf("the pods have to share %s with a pod that their affinity selects, and no new node would", r.Key)
 		}
 	}
-	if slices.ContainsFunc(d.Profile.AntiAffinity, func(a podneeds.AntiAffinity) bool { return a.TopologyKey != model.HostnameKey }) && len(d.Avoids) == len(d.Profile.AntiAffinity) {
+	if slices.ContainsFunc(need.Profile.AntiAffinity, func(a podneeds.AntiAffinity) bool { return a.TopologyKey != model.HostnameKey }) &&
+		len(need.AntiAffinities) == len(need.Profile.AntiAffinity) {
 		return "anti-affinity allows one pod of its set in each domain, and every domain has one"
 	}
 	return "anti-affinity between these pods and others excludes every new node"

@@ -12,11 +12,11 @@ import (
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
 )
 
-// The first node in a zone makes that zone count for all hard spreads. Pods that their volumes tie to other zones may then have no place, so
-// that a replacement is never made.
+// The first node in a zone makes that zone count for all hard spread constraints. Pods whose volumes are in other zones may then have no place, so
+// that their machine is never replaced.
 
-// confinedToItsZones returns the cluster without launches in zones in which it has no machine. It is nil unless the plan launches in such a
-// zone during a replacement, and lacks a place for a running pod.
+// confinedToItsZones returns a copy of the cluster that may launch only in zones in which it has a machine. It returns nil unless the plan launches
+// in another zone during a replacement, and lacks a place for a running pod.
 func confinedToItsZones(offerings []capacity.Offering, in *Cluster, plan *Plan) *Cluster {
 	if len(in.Replaced) == 0 || len(plan.Launches) == 0 || !displaces(in, plan) {
 		return nil
@@ -61,8 +61,8 @@ func displaces(in *Cluster, plan *Plan) bool {
 	return slices.ContainsFunc(in.Needs, func(n podneeds.Need) bool { return short[n.ID] > n.Pending+n.Headroom })
 }
 
-// servesMore reports whether a plan has more places than another for some need, and fewer for none.
-func servesMore(plan, other *Plan) bool {
+// placesMore reports whether a plan has more places than another for some need, and fewer for none.
+func placesMore(plan, other *Plan) bool {
 	before := shortByNeed(other)
 	return !maps.Equal(shortByNeed(plan), before) && !slices.ContainsFunc(plan.Verdicts, func(v Verdict) bool { return v.Short > before[v.NeedID] })
 }

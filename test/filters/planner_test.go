@@ -155,15 +155,15 @@ func placesOf(c *cluster) (map[string]int32, error) {
 	made := plan.Make(nil, in)
 	places := map[string]int32{}
 	for i := range in.Machines {
-		in.Machines[i].Allotment = made.Allotments[in.Machines[i].ID]
+		in.Machines[i].Assignment = made.Assignments[in.Machines[i].ID]
 	}
 	// The next plan checks the places again, with other code than that which has chosen them.
-	if next := plan.Make(nil, in); !reflect.DeepEqual(next.Allotments, made.Allotments) {
-		return nil, fmt.Errorf("the plan has %v, and the next one %v", made.Allotments, next.Allotments)
+	if next := plan.Make(nil, in); !reflect.DeepEqual(next.Assignments, made.Assignments) {
+		return nil, fmt.Errorf("the plan has %v, and the next one %v", made.Assignments, next.Assignments)
 	}
 	for _, n := range c.machines() {
-		planned := made.Allotments[machineOf(n)].Pods
-		running := in.Standing[machineOf(n)]
+		planned := made.Assignments[machineOf(n)].Pods
+		running := in.PodsByNode[machineOf(n)]
 		for _, other := range in.Needs {
 			switch more := planned[other.ID] - running[other.ID]; {
 			case more < 0, more > 0 && other.ID != need:
@@ -205,7 +205,7 @@ func inputOf(c *cluster) (in *plan.Cluster, need string, err error) {
 	}
 	snapshot, snapshotErr := wire.SnapshotFromProto(wire.SnapshotToProto(r.Snapshot()))
 	survey, surveyErr := wire.SurveyFromProto(wire.SurveyToProto(r.SurveyAt(time.Unix(0, 0))))
-	in = &plan.Cluster{ID: "c", Needs: snapshot.Needs, Daemons: snapshot.Daemons, Standing: survey.Pods, Correct: true}
+	in = &plan.Cluster{ID: "c", Needs: snapshot.Needs, Daemons: snapshot.Daemons, PodsByNode: survey.Pods, FollowRunningPods: true}
 	for _, n := range c.machines() {
 		in.Machines = append(in.Machines, asMachine(n))
 	}

@@ -182,14 +182,14 @@ func plansMoveToStatic(t *testing.T, c *cluster, s storage) bool {
 	if err := errors.Join(err, roomErr); err != nil {
 		t.Fatal(err)
 	}
-	in := &plan.Cluster{ID: "c", Needs: needs.Needs, Daemons: needs.Daemons, Standing: r.SurveyAt(time.Unix(0, 0)).Pods, StaticRoom: room, Consolidate: true}
+	in := &plan.Cluster{ID: "c", Needs: needs.Needs, Daemons: needs.Daemons, PodsByNode: r.SurveyAt(time.Unix(0, 0)).Pods, StaticRoom: room, Consolidate: true}
 	for _, n := range c.withRoomOnlyOn(source).machines() {
 		m := asMachine(n)
-		delete(in.Standing[m.ID], "") // the pods have no controller
-		m.Allotment.Pods = in.Standing[m.ID]
+		delete(in.PodsByNode[m.ID], "") // the pods have no controller
+		m.Assignment.Pods = in.PodsByNode[m.ID]
 		m.Settled = true
 		m.ReclaimRefused = n.Name != source
 		in.Machines = append(in.Machines, m)
 	}
-	return plan.Make([]capacity.Offering{}, in).Allotments[source].Leaving
+	return plan.Make([]capacity.Offering{}, in).Assignments[source].Leaving
 }

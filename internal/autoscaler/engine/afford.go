@@ -88,7 +88,7 @@ func affordableLaunches(launches []plan.Launch, needs []podneeds.Need, sourceOf 
 	return withoutDependents(accepted, rejected, profiles)
 }
 
-func isForConsolidation(l plan.Launch) bool { return holdsMovedPods(l.Allotment) }
+func isForConsolidation(l plan.Launch) bool { return holdsMovedPods(l.Assignment) }
 
 // withoutDependents returns the launches of the accepted bundles. It drops a bundle if its pods might be unable to start without the pods of a
 // rejected bundle. There are two such cases:
@@ -102,13 +102,13 @@ func withoutDependents(accepted, rejected []bundle, profiles map[string]podneeds
 	droppedPods := map[needInDomain]int32{}
 	for _, b := range rejected {
 		for _, l := range b.launches {
-			for id, pods := range l.Allotment.Pods {
+			for id, pods := range l.Assignment.Pods {
 				rejectedPods[id] += pods
 			}
 		}
 	}
 	dependsOnRejected := func(l plan.Launch) bool {
-		for id := range l.Allotment.Pods {
+		for id := range l.Assignment.Pods {
 			profile := profiles[id]
 			hasAffinity := len(profile.Joins) > 0 && profile.Group == nil
 			hasHardSpread := slices.ContainsFunc(profile.Spread, isHardOverDomains)
@@ -125,7 +125,7 @@ func withoutDependents(accepted, rejected []bundle, profiles map[string]podneeds
 			continue
 		}
 		for _, l := range b.launches {
-			for id, pods := range l.Allotment.Pods {
+			for id, pods := range l.Assignment.Pods {
 				droppedPods[needInDomain{need: id, domain: l.Domain}] += pods
 			}
 		}
@@ -149,7 +149,7 @@ func bundlesOf(launches []plan.Launch, profiles map[string]podneeds.Profile) []b
 			b.priority = machine.PriorityNoPods
 		}
 		b.launches = append(b.launches, launches[i])
-		for id := range launches[i].Allotment.Pods {
+		for id := range launches[i].Assignment.Pods {
 			b.priority = max(b.priority, profiles[id].Priority)
 		}
 	}
@@ -173,7 +173,7 @@ func firstOfBundles(launches []plan.Launch, profiles map[string]podneeds.Profile
 	lastLaunchOfGang := map[string]int{}
 	for i := range launches {
 		parent[i] = i
-		for id := range launches[i].Allotment.Pods {
+		for id := range launches[i].Assignment.Pods {
 			gang := profiles[id].Group
 			if gang == nil {
 				continue

@@ -30,7 +30,7 @@ func wholeNodes(id string, pods, priority int32, gang bool) podneeds.Need {
 func podsWithMachines(c *cluster) map[string]int32 {
 	pods := map[string]int32{}
 	for _, m := range c.machines.Sorted() {
-		for id, n := range m.Allotment.Pods {
+		for id, n := range m.Assignment.Pods {
 			pods[id] += n
 		}
 	}
@@ -72,14 +72,14 @@ func TestAPlanIsCarriedOutAsFarAsANeighbourHasLeftStock(t *testing.T) {
 func TestAffordableLaunches(t *testing.T) {
 	needs := []podneeds.Need{wholeNodes("high", 1, 9, false), wholeNodes("low", 1, 0, false), wholeNodes("x", 2, 5, true), wholeNodes("y", 2, 5, true)}
 	launch := func(offering string, needs ...string) plan.Launch {
-		l := plan.Launch{Offering: offering, Allotment: plan.Allotment{Pods: map[string]int32{}}}
+		l := plan.Launch{Offering: offering, Assignment: plan.Assignment{Pods: map[string]int32{}}}
 		for _, id := range needs {
-			l.Allotment.Pods[id] = 1
+			l.Assignment.Pods[id] = 1
 		}
 		return l
 	}
 	target := launch("b", "low")
-	target.Allotment.Keeps = 1
+	target.Assignment.TargetUsage = 1
 	type launched struct {
 		Offering string
 		Needs    []string
@@ -111,7 +111,7 @@ func TestAffordableLaunches(t *testing.T) {
 		left := func(pool inventory.Pool) int32 { return test.left[pool.Offering] }
 		var got []launched
 		for _, l := range affordableLaunches(test.launches, needs, inventory.NewUsage().Source, left) {
-			got = append(got, launched{Offering: l.Offering, Needs: slices.Sorted(maps.Keys(l.Allotment.Pods))})
+			got = append(got, launched{Offering: l.Offering, Needs: slices.Sorted(maps.Keys(l.Assignment.Pods))})
 		}
 		if diff := cmp.Diff(test.want, got); diff != "" {
 			t.Errorf("%s: launches (-want +got):\n%s", name, diff)

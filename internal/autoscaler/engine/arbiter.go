@@ -43,11 +43,11 @@ const freeMachineHoldTime = 15 * time.Second
 // which is the stock that the planner gets.
 //
 // It also updates a.contended. Whenever more machines of a pool become free, freeMachineHoldTime starts again for that pool.
-func (a *stockArbiter) waitingClusters(now time.Time, plannedStock *inventory.Stock) (waiting []plan.Rival) {
+func (a *stockArbiter) waitingClusters(now time.Time, plannedStock *inventory.Stock) (waiting []plan.Competitor) {
 	previous := a.contended
 	a.contended = map[inventory.Pool]contendedStock{}
 	for _, shortage := range a.listShortages() {
-		source := poolOfWant(shortage.Want)
+		source := poolOfShortfall(shortage.Shortfall)
 		stock := contendedStock{free: a.fleet.StockOf(shortage.ID).Free(source), heldUntil: previous[source].heldUntil}
 		if stock.free > previous[source].free {
 			stock.heldUntil = now.Add(freeMachineHoldTime)
@@ -58,12 +58,12 @@ func (a *stockArbiter) waitingClusters(now time.Time, plannedStock *inventory.St
 		// without a time limit.
 		neededAtOnce := shortage.AtOnce
 		isGang := neededAtOnce > 1
-		shortage.Collects = isGang && a.fitsGuarantee(shortage)
-		if shortage.Collects {
+		shortage.HoldsForGang = isGang && a.fitsGuarantee(shortage)
+		if shortage.HoldsForGang {
 			shortage.Machines = missingWithinGuarantee(shortage)
 		}
 		canLaunchInTime := neededAtOnce <= stock.free && now.Before(stock.heldUntil)
-		if shortage.Collects || canLaunchInTime {
+		if shortage.HoldsForGang || canLaunchInTime {
 			pool := plannedStock.PoolOf(source)
 			shortage.Offering = pool.Offering
 			shortage.Domain = pool.Domain
@@ -74,15 +74,15 @@ func (a *stockArbiter) waitingClusters(now time.Time, plannedStock *inventory.St
 }
 
 // missingWithinGuarantee returns how many machines a cluster is waiting for, but no more than it needs to reach its guarantee.
-func missingWithinGuarantee(shortage plan.Rival) int32 {
+func missingWithinGuarantee(shortage plan.Competitor) int32 {
 	currentMachines := shortage.Has
 	return min(shortage.Machines, shortage.Guaranteed-currentMachines)
 }
 
 // fitsGuarantee reports whether a waiting cluster's guarantee covers its current machines plus the machines that it needs at once, such as for
 // a gang. It returns false if the whole pool has fewer machines than that.
-func (a *stockArbiter) fitsGuarantee(shortage plan.Rival) bool {
-	poolSize := a.fleet.StockOf(shortage.ID).Total(poolOfWant(shortage.Want))
+func (a *stockArbiter) fitsGuarantee(shortage plan.Competitor) bool {
+	poolSize := a.fleet.StockOf(shortage.ID).Total(poolOfShortfall(shortage.Shortfall))
 	currentMachines := shortage.Has
 	neededAtOnce := shortage.AtOnce
 	return currentMachines+neededAtOnce <= min(shortage.Guaranteed, poolSize)
@@ -97,7 +97,7 @@ func (a *stockArbiter) owedToOthers(cluster string) map[inventory.Pool]int32 {
 	}
 	owed := map[clusterPool]int32{}
 	for _, shortage := range a.listShortages() {
-		key := clusterPool{cluster: shortage.ID, pool: poolOfWant(shortage.Want)}
+		key := clusterPool{cluster: shortage.ID, pool: poolOfShortfall(shortage.Shortfall)}
 		if a.fitsGuarantee(shortage) {
 			owed[key] = max(owed[key], missingWithinGuarantee(shortage))
 		}
@@ -119,74 +119,74 @@ func (a *stockArbiter) owedToOthers(cluster string) map[inventory.Pool]int32 {
 // othersWaitFor reports whether any cluster except the given one waits for machines of a pool.
 func (a *stockArbiter) othersWaitFor(cluster string, pool inventory.Pool) bool {
 	source := a.fleet.Stock.Source(pool)
-	isForSource := func(w plan.Want) bool { return poolOfWant(w) == source }
+	isForSource := func(shortfall plan.Shortfall) bool { return poolOfShortfall(shortfall) == source }
 	for id := range a.fleet.PlanQueue.Short {
 		other := a.ownClusters[id]
 		if other == nil || id == cluster {
 			continue
 		}
-		if slices.ContainsFunc(other.verdicts.wants, isForSource) {
+		if slices.ContainsFunc(other.verdicts.shortfalls, isForSource) {
 			return true
 		}
 	}
 	for _, peer := range a.peerClusters {
-		if slices.ContainsFunc(peer.Wants, isForSource) {
+		if slices.ContainsFunc(peer.Shortfalls, isForSource) {
 			return true
 		}
 	}
 	return false
 }
 
-// wantsBySource renames the pools in a plan's requests for more machines. It uses the names that all clusters share (sources), and merges
+// shortfallsBySource renames the pools in a plan's requests for more machines. It uses the names that all clusters share (sources), and merges
 // requests that end up with the same pool and priority.
-func wantsBySource(wants []plan.Want, usage *inventory.Usage) (merged []plan.Want) {
-	positions := map[plan.Want]int{}
-	for _, w := range wants {
-		source := usage.Source(poolOfWant(w))
-		w.Offering = source.Offering
-		w.Domain = source.Domain
-		key := plan.Want{Offering: w.Offering, Domain: w.Domain, Priority: w.Priority}
+func shortfallsBySource(shortfalls []plan.Shortfall, usage *inventory.Usage) (merged []plan.Shortfall) {
+	positions := map[plan.Shortfall]int{}
+	for _, shortfall := range shortfalls {
+		source := usage.Source(poolOfShortfall(shortfall))
+		shortfall.Offering = source.Offering
+		shortfall.Domain = source.Domain
+		key := plan.Shortfall{Offering: shortfall.Offering, Domain: shortfall.Domain, Priority: shortfall.Priority}
 		if i, known := positions[key]; known {
-			merged[i].Machines += min(w.Machines, math.MaxInt32-merged[i].Machines) // the sum must not overflow
-			merged[i].AtOnce = min(merged[i].AtOnce, w.AtOnce)
+			merged[i].Machines += min(shortfall.Machines, math.MaxInt32-merged[i].Machines) // the sum must not overflow
+			merged[i].AtOnce = min(merged[i].AtOnce, shortfall.AtOnce)
 			continue
 		}
 		positions[key] = len(merged)
-		merged = append(merged, w)
+		merged = append(merged, shortfall)
 	}
 	return merged
 }
 
 // listShortages lists which clusters wait for which machines, including the clusters of other replicas. A cluster gets one entry for each
 // pool and priority that it waits for. Pools without free machines are skipped, because there is nothing to divide.
-func (a *stockArbiter) listShortages() (shortages []plan.Rival) {
-	addCluster := func(id string, shortSince time.Time, wants []plan.Want, countMachines func(inventory.Pool) int32) {
-		for _, w := range wants {
-			pool := poolOfWant(w)
+func (a *stockArbiter) listShortages() (shortages []plan.Competitor) {
+	addCluster := func(id string, shortSince time.Time, shortfalls []plan.Shortfall, countMachines func(inventory.Pool) int32) {
+		for _, shortfall := range shortfalls {
+			pool := poolOfShortfall(shortfall)
 			if a.fleet.StockOf(id).Free(pool) <= 0 {
 				continue
 			}
 			entitlement := a.fleet.ShareOf(id)
-			shortages = append(shortages, plan.Rival{
+			shortages = append(shortages, plan.Competitor{
 				ID:         id,
 				Weight:     entitlement.Weight,
 				Guaranteed: entitlement.Guaranteed,
 				ShortSince: shortSince,
-				Want:       w,
+				Shortfall:  shortfall,
 				Has:        countMachines(pool),
 			})
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(a.fleet.PlanQueue.Short)) {
 		if c := a.ownClusters[id]; c != nil && c.halted == nil {
-			addCluster(id, c.verdicts.shortSince, c.verdicts.wants, c.machines.Staying)
+			addCluster(id, c.verdicts.shortSince, c.verdicts.shortfalls, c.machines.Staying)
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(a.peerClusters)) {
 		peer := a.peerClusters[id]
 		// Machines that the peer is preempting count as the peer's machines. The free stock already excludes them.
 		countMachines := func(pool inventory.Pool) int32 { return peer.stayingMachines(pool) + machinesIn(peer.Claims, pool) }
-		addCluster(id, peer.ShortSince, peer.Wants, countMachines)
+		addCluster(id, peer.ShortSince, peer.Shortfalls, countMachines)
 	}
 	return shortages
 }

@@ -90,7 +90,7 @@ func TestTheBudgetOfAGroupEndsOnlyItsOwnMerges(t *testing.T) {
 	c.groups.update(now)
 	c.groups.addToPlanInput(now, in)
 	c.consolidation.addToPlanInput(now, in, false)
-	if !in.Review.Merge || !in.Machines[0].NoMerge || in.Machines[1].NoMerge {
-		t.Errorf("merges are tried: %t; machines: %+v", in.Review.Merge, in.Machines)
+	if !in.Search.Merge || !in.Machines[0].NoMerge || in.Machines[1].NoMerge {
+		t.Errorf("merges are tried: %t; machines: %+v", in.Search.Merge, in.Machines)
 	}
 }

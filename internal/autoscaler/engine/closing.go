@@ -369,8 +369,8 @@ func (c closing) costOfSubstitutes(closed *machine.Machine, since time.Time) (co
 		return room > 0
 	}
 	for _, m := range c.machines.Sorted() {
-		isForNewPods := !m.RequestedAt.Before(since) && !holdsMovedPods(m.Allotment)
-		if isForNewPods && c.demand.NeedOf(m.Allotment.Pods, wouldTake) != nil {
+		isForNewPods := !m.RequestedAt.Before(since) && !holdsMovedPods(m.Assignment)
+		if isForNewPods && c.demand.NeedOf(m.Assignment.Pods, wouldTake) != nil {
 			cost += m.Cost
 		}
 	}

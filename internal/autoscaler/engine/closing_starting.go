@@ -26,7 +26,7 @@ func (c closing) closedWhileStarting() (ids []string) {
 	}
 	for _, m := range c.machines.Sorted() {
 		isStarting := m.State == machine.Registered && !m.BeingAdopted()
-		if isStarting && c.demand.NeedOf(m.Allotment.Pods, canLoseItsNode) != nil {
+		if isStarting && c.demand.NeedOf(m.Assignment.Pods, canLoseItsNode) != nil {
 			ids = append(ids, m.ID)
 		}
 	}

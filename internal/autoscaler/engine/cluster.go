@@ -31,28 +31,28 @@ type cluster struct {
 	devices       *nodetemplate.DeviceTemplates
 	deviceLearner *nodetemplate.DeviceLearner
 	// The next two fields are used by MultiKueue dispatchers.
-	reservations   *reservations
-	capacityReport capacityReport
-	idleRetention  *scaledown.IdleRetention
-	setbacks       *failures.Setbacks
-	unusedLaunches *failures.UnusedLaunchBudget
-	verdicts       *verdicts
-	launcher       launcher
-	idle           *idleMachines
-	reclaims       *reclaims
-	groups         *nodeGroups
-	brakes         *brakes
-	unmanagedPods  *unmanaged.Pods
-	surplus        *surplus
-	retiring       *retiring
-	keepReasons    *keepReasons
-	consolidation  *consolidationSchedule
-	horizon        *savingHorizon
-	replacer       replacer
-	claims         claims
-	gangBackoff    *gangClaimBackoff
-	catalogue      catalogue.Catalogue
-	indexes        checkpoint.Indexes
+	reservations       *reservations
+	capacityReport     capacityReport
+	idleRetention      *scaledown.IdleRetention
+	schedulingBackoffs *failures.SchedulingBackoffs
+	unusedLaunches     *failures.UnusedLaunchBudget
+	verdicts           *verdicts
+	launcher           launcher
+	idle               *idleMachines
+	reclaims           *reclaims
+	groups             *nodeGroups
+	brakes             *brakes
+	unmanagedPods      *unmanaged.Pods
+	surplus            *surplus
+	retiring           *retiring
+	keepReasons        *keepReasons
+	consolidation      *consolidationSchedule
+	horizon            *savingHorizon
+	replacer           replacer
+	claims             claims
+	gangBackoff        *gangClaimBackoff
+	catalogue          catalogue.Catalogue
+	indexes            checkpoint.Indexes
 	// expectedSizes maps an offering to the resources that the plan in progress expects on its new nodes. It is plan.Cluster.Allocatable
 	// without the artificial resources that represent DRA devices.
 	expectedSizes map[string]capacity.Resources
@@ -118,26 +118,26 @@ func (c *cluster) addLaunchParts(othersWaitFor func(cluster string, pool invento
 	c.deviceLearner = nodetemplate.NewDeviceLearner(c.devices)
 	c.reservations = &reservations{Scope: s, held: map[inventory.Pool]int32{}, announced: map[*rollups.Reservation]map[inventory.Pool]int32{}}
 	c.idleRetention = scaledown.NewIdleRetention(s, index, othersWaitFor)
-	c.setbacks = failures.NewSetbacks(s, c.demand, index)
+	c.schedulingBackoffs = failures.NewSchedulingBackoffs(s, c.demand, index)
 	c.unusedLaunches = failures.NewUnusedLaunchBudget(s, c.demand, index)
 	c.verdicts = &verdicts{
-		Scope:          s,
-		demand:         c.demand,
-		setbacks:       c.setbacks,
-		unusedLaunches: c.unusedLaunches,
-		backoffs:       c.machines.Backoffs,
-		unhealthyPools: c.machines.UnhealthyPools,
-		corrections:    c.machines.Corrections,
+		Scope:              s,
+		demand:             c.demand,
+		schedulingBackoffs: c.schedulingBackoffs,
+		unusedLaunches:     c.unusedLaunches,
+		backoffs:           c.machines.Backoffs,
+		unhealthyPools:     c.machines.UnhealthyPools,
+		corrections:        c.machines.Corrections,
 	}
 	c.launcher = launcher{
-		Scope:          s,
-		demand:         c.demand,
-		flapping:       c.flapping,
-		machines:       c.machines,
-		idleRetention:  c.idleRetention,
-		setbacks:       c.setbacks,
-		unusedLaunches: c.unusedLaunches,
-		reservations:   c.reservations,
+		Scope:              s,
+		demand:             c.demand,
+		flapping:           c.flapping,
+		machines:           c.machines,
+		idleRetention:      c.idleRetention,
+		schedulingBackoffs: c.schedulingBackoffs,
+		unusedLaunches:     c.unusedLaunches,
+		reservations:       c.reservations,
 	}
 }
 

@@ -50,7 +50,7 @@ type consolidationSchedule struct {
 	throttle scaledown.SearchThrottle
 }
 
-// addToPlanInput tells the planner whether to search for savings (in.Review), whether it may move pods (in.Consolidate), and how many machines
+// addToPlanInput tells the planner whether to search for savings (in.Search), whether it may move pods (in.Consolidate), and how many machines
 // it may empty (in.MaxMoves). If mustWait is true, the plan moves no pods.
 func (c *consolidationSchedule) addToPlanInput(now time.Time, in *plan.Cluster, mustWait bool) {
 	hasFoundSaving := !c.savingFoundAt.IsZero()
@@ -65,19 +65,19 @@ func (c *consolidationSchedule) addToPlanInput(now time.Time, in *plan.Cluster, 
 		in.Consolidate = in.Consolidate && moves > 0 // the planner would read a MaxMoves of 0 as no limit
 		in.MaxMoves = moves
 	}
-	in.Review = &plan.Review{EvictionPrice: c.Policy.EvictionPrice, Step: c.brakes.consolidationStep()}
-	in.Review.MaxLoads = c.throttle.Begin(in, IsLarge(in))
+	in.Search = &plan.SearchOptions{EvictionPrice: c.Policy.EvictionPrice, MaxReplacements: c.brakes.consolidationStep()}
+	in.Search.BatchSize = c.throttle.Begin(in, IsLarge(in))
 	if c.skipsSearch(now, in) {
-		in.Review.Skip = true
+		in.Search.Skip = true
 		in.Consolidate = false
 		for i := range in.Machines {
-			in.Machines[i].SavingLasts = 0 // only a search reads it, and it would make each input differ from the last one
+			in.Machines[i].SavingsHorizon = 0 // only a search reads it, and it would make each input differ from the last one
 		}
 		return
 	}
 	mergeIsDue := hasFoundSaving || now.Sub(c.mergeSearchedAt) >= mergePeriod
 	blockedSoon := slices.ContainsFunc(c.Policy.DisruptionBudgets, func(b configv1alpha1.DisruptionBudget) bool { return blocksMergesSoon(now, b) })
-	in.Review.Merge = mergeIsDue && !growing && !blockedSoon
+	in.Search.Merge = mergeIsDue && !growing && !blockedSoon
 }
 
 // skipsSearch decides whether the next plan skips the search for savings. It does if the last search was too recent, or if the throttle
@@ -99,7 +99,7 @@ func (c *consolidationSchedule) skipsSearch(now time.Time, in *plan.Cluster) boo
 // mayBeCancelled reports whether the runner may cancel a plan when a new input arrives. It may if the plan searches a large cluster for
 // savings, and the search is not overdue.
 func (c *consolidationSchedule) mayBeCancelled(now time.Time, in *plan.Cluster) bool {
-	return !in.Review.Skip && c.throttle.MayWait(now)
+	return !in.Search.Skip && c.throttle.MayWait(now)
 }
 
 // period returns the minimum time between two searches. That is searchPeriod or twice Policy.ConsolidationDelay, whichever is shorter. The
@@ -114,12 +114,12 @@ func (c *consolidationSchedule) recordPlan(now time.Time, in *plan.Cluster, p *p
 	if hasMoreSteps := c.throttle.Record(now, in, p); hasMoreSteps {
 		c.RequeueAfter(now, c.period())
 	}
-	if in.Review.Skip {
+	if in.Search.Skip {
 		return
 	}
-	asksForRunningPods := p.NeedsStanding
-	hasSearched := p.Reviewed // false if the planner first needs to know where the pods run
-	hasFoundSaving := p.Wasteful
+	asksForRunningPods := p.NeedsPodsByNode
+	hasSearched := p.Searched // false if the planner first needs to know where the pods run
+	hasFoundSaving := p.FoundSavings
 	c.needsSurvey = asksForRunningPods && (!hasSearched || hasFoundSaving)
 	if !hasSearched {
 		return
@@ -133,7 +133,7 @@ func (c *consolidationSchedule) recordPlan(now time.Time, in *plan.Cluster, p *p
 		return
 	}
 	c.savingFoundAt = time.Time{}
-	if in.Review.Merge {
+	if in.Search.Merge {
 		c.mergeSearchedAt = now
 	}
 }
@@ -159,7 +159,7 @@ func countNewMachines(machines []plan.Machine) (count int) {
 	for i := range machines {
 		m := &machines[i]
 		isFilling := !m.Settled && !m.Reused
-		isConsolidationTarget := m.Allotment.Keeps != 0
+		isConsolidationTarget := m.Assignment.TargetUsage != 0
 		isTrial := len(m.Trial) > 0
 		if isFilling && !isConsolidationTarget && !isTrial {
 			count++

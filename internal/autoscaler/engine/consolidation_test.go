@@ -52,7 +52,7 @@ func newSearchedOf(machines, services int, pinned bool) *searched {
 	for i := range machines {
 		id := fmt.Sprint("m", i)
 		since := epoch.Add(-48 * time.Hour)
-		stored.Machines = append(stored.Machines, checkpoint.Machine{ID: id, NodeName: id, State: machine.Active, Since: since, Allotment: plan.Allotment{Pods: maps.Clone(pods)}})
+		stored.Machines = append(stored.Machines, checkpoint.Machine{ID: id, NodeName: id, State: machine.Active, Since: since, Assignment: plan.Assignment{Pods: maps.Clone(pods)}})
 		s.rollUp.Standing[id] = maps.Clone(pods)
 		if pinned {
 			s.rollUp.Standing[id][""] = 1
@@ -69,10 +69,10 @@ func newSearchedOf(machines, services int, pinned bool) *searched {
 func (s *searched) makePlan(offerings []capacity.Offering, clusters []*plan.Cluster) []plan.Plan {
 	plans := plan.Fleet(offerings, clusters)
 	s.last = plans[0]
-	if s.last.Reviewed {
+	if s.last.Searched {
 		s.steps++
 	}
-	if clusters[0].Correct {
+	if clusters[0].FollowRunningPods {
 		s.corrections++
 	}
 	return plans
@@ -176,7 +176,7 @@ func TestALargeClusterThatIsThirtyPercentEmptyIsConsolidated(t *testing.T) {
 	s.age(longestSaving)
 	s.run(2 * time.Minute)
 	feed := s.Feed(s.now, "east")
-	leaving := s.clusters["east"].machines.Count(func(m *machine.Machine) bool { return m.Allotment.Leaving })
+	leaving := s.clusters["east"].machines.Count(func(m *machine.Machine) bool { return m.Assignment.Leaving })
 	if len(feed.Reclaims) == 0 || leaving < searchedMachines/5 {
 		t.Errorf("%d of %d machines are leaving, with the instructions %v; want at least a fifth", leaving, searchedMachines, feed.Reclaims)
 	}
@@ -190,7 +190,7 @@ func TestThePauseBetweenStepsGrowsWithTheCluster(t *testing.T) {
 	}{{true, false, 225 * time.Second}, {true, true, 0}, {false, false, 0}} {
 		in := loaded(5000, test.settled)
 		p.Begin(in, true)
-		p.Record(epoch, in, &plan.Plan{Reviewed: true, Wasteful: test.saves})
+		p.Record(epoch, in, &plan.Plan{Searched: true, FoundSavings: test.saves})
 		if got := p.Pause(); got != test.want {
 			t.Errorf("%+v: the pause is %s", test, got)
 		}
@@ -213,7 +213,7 @@ func (s *searched) beginStep() *plan.Cluster {
 		s.now = slices.MaxFunc([]time.Time{s.now, s.PassDue()}, time.Time.Compare)
 		s.send(s.now, new(s.rollUp))
 		b, _ := s.Begin(s.now)
-		if len(b.Clusters) > 0 && !b.Clusters[0].Review.Skip {
+		if len(b.Clusters) > 0 && !b.Clusters[0].Search.Skip {
 			return b.Clusters[0]
 		}
 		s.Finish(s.now, b, plan.Fleet(b.Offerings, b.Clusters))
@@ -265,7 +265,7 @@ func TestAChangedNodePoolEndsARest(t *testing.T) {
 	}
 	offer(false)
 	s.run(5 * time.Minute)
-	if s.clusters["east"].machines.Count(func(m *machine.Machine) bool { return m.Allotment.Leaving }) == 0 {
+	if s.clusters["east"].machines.Count(func(m *machine.Machine) bool { return m.Assignment.Leaving }) == 0 {
 		t.Error("no machine leaves")
 	}
 }
@@ -276,7 +276,7 @@ func loaded(machines int, settled bool) *plan.Cluster {
 	for i := range 30 {
 		pods[fmt.Sprint(i)] = 1
 	}
-	return &plan.Cluster{Review: &plan.Review{}, Machines: slices.Repeat([]plan.Machine{{Settled: settled, Allotment: plan.Allotment{Pods: pods}}}, machines)}
+	return &plan.Cluster{Search: &plan.SearchOptions{}, Machines: slices.Repeat([]plan.Machine{{Settled: settled, Assignment: plan.Assignment{Pods: pods}}}, machines)}
 }
 
 func TestARoundHasFourStepsUnlessTheyWouldBeVerySmallOrLarge(t *testing.T) {
@@ -297,14 +297,14 @@ func TestTheStepsOfAFleetTakeTurns(t *testing.T) {
 	for i := range 200 {
 		last = scaledown.NewSearchThrottle(schedule)
 		last.Begin(in, true)
-		at = last.WaitsUntil(epoch, &plan.Cluster{Review: in.Review}, nil, false)
+		at = last.WaitsUntil(epoch, &plan.Cluster{Search: in.Search}, nil, false)
 		if want := max(time.Second, time.Duration(i)*1200*time.Millisecond); at.Sub(epoch) != want {
 			t.Fatalf("the step of cluster %d is taken after %s, want %s", i, at.Sub(epoch), want)
 		}
 	}
 	moving := scaledown.NewSearchThrottle(schedule)
 	moving.Begin(in, true)
-	if got := moving.WaitsUntil(epoch, &plan.Cluster{Review: in.Review, Consolidate: true}, nil, false); got.Sub(epoch) != time.Second {
+	if got := moving.WaitsUntil(epoch, &plan.Cluster{Search: in.Search, Consolidate: true}, nil, false); got.Sub(epoch) != time.Second {
 		t.Errorf("a step that moves pods is taken after %s, want 1s", got.Sub(epoch))
 	}
 	// The wait for other clusters is no reason to let a launch wait.
@@ -337,7 +337,7 @@ func TestStepsThatMovePodsDoNotPutOffTheOthers(t *testing.T) {
 	waitsUntil := func(moves bool) time.Time {
 		p := scaledown.NewSearchThrottle(schedule)
 		p.Begin(in, true)
-		return p.WaitsUntil(epoch, &plan.Cluster{Review: in.Review, Consolidate: moves}, nil, false)
+		return p.WaitsUntil(epoch, &plan.Cluster{Search: in.Search, Consolidate: moves}, nil, false)
 	}
 	for range 100 {
 		waitsUntil(true)

@@ -26,7 +26,7 @@ func TestWhenPlansFollowTheScheduler(t *testing.T) {
 		t.Run(test.rule, func(t *testing.T) {
 			correct := false
 			engine := New(testPolicy(), func(_ []capacity.Offering, clusters []*plan.Cluster) []plan.Plan {
-				correct = clusters[0].Correct
+				correct = clusters[0].FollowRunningPods
 				return []plan.Plan{{}}
 			}, func() string { return "id" })
 			var got []int

@@ -195,7 +195,7 @@ func TestAMachineIsPlannedWithTheLabelsOfItsNode(t *testing.T) {
 	r.report("a, a disk=ssd")
 	r.restart()
 	r.pend("cpu:1 disk=ssd", 1)
-	if r.east().Sorted()[1].Allotment.Pods["n"] != 1 {
+	if r.east().Sorted()[1].Assignment.Pods["n"] != 1 {
 		t.Errorf("the pod is not planned on the node with the label: %v", r.Feed(r.now, "east").Verdicts)
 	}
 }

@@ -160,7 +160,7 @@ func (c *cluster) needsWithFailedLaunchCalls() map[string]bool {
 	needs := map[string]bool{}
 	for _, m := range c.machines.Sorted() {
 		if m.State == machine.Requested && m.Retried {
-			for id := range m.Allotment.Pods {
+			for id := range m.Assignment.Pods {
 				needs[id] = true
 			}
 		}
@@ -173,7 +173,7 @@ func retiringRows(all []plan.Retiring) (out []*fleetpb.RetiringMachine) {
 	rows := make([]fleetpb.RetiringMachine, len(all))
 	for i, r := range all {
 		if !r.Untainted {
-			rows[i] = fleetpb.RetiringMachine{Id: r.Machine, SavingPerHour: r.Saving, EvictionPrice: r.Price}
+			rows[i] = fleetpb.RetiringMachine{Id: r.Machine, SavingPerHour: r.Savings, EvictionPrice: r.EvictionPrice}
 			out = append(out, &rows[i])
 		}
 	}
@@ -452,7 +452,7 @@ func startupDeadline(m *machine.Machine, registrationLimit time.Duration) *times
 // It omits needs that prefer to be spread over zones and whose pods are all running already. When such a pod is evicted, its successor should
 // return to the same zone, but the scheduler would send it to any planned machine in any zone. Gangs are never omitted.
 func plannedPods(m *machine.Machine, demand *rollups.Demand) map[string]int32 {
-	pods := maps.Clone(m.Allotment.Pods)
+	pods := maps.Clone(m.Assignment.Pods)
 	maps.DeleteFunc(pods, func(id string, _ int32) bool {
 		need := demand.Needs[id]
 		if need == nil || need.Profile.Group != nil {

@@ -34,7 +34,7 @@ func TestOnlyADrainOfRunningPodsStartsFlappingAndOnlyInItsPool(t *testing.T) {
 				Departure: machine.Departure{Cause: capacity.RemovalSurplus}, ReadyAt: epoch.Add(-time.Hour)}
 			m.RanEmpty = cluster.demand.RanEmpty(m)
 			u.Removed(epoch, m)
-			u.Launched(epoch.Add(time.Second), plan.Launch{Offering: c.launched, Domain: "a", Allotment: plan.Allotment{Pods: map[string]int32{"n": 1}}})
+			u.Launched(epoch.Add(time.Second), plan.Launch{Offering: c.launched, Domain: "a", Assignment: plan.Assignment{Pods: map[string]int32{"n": 1}}})
 			if got := u.Delay(m.Pool()); got > e.shared.Policy.ConsolidationDelay != c.flaps {
 				t.Errorf("the delay of the pool is %s, want it to be longer: %v", got, c.flaps)
 			}

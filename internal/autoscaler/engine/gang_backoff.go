@@ -40,8 +40,8 @@ func (b *gangClaimBackoff) update(now time.Time, p *plan.Plan) {
 			needsLackingMachines = append(needsLackingMachines, v.NeedID)
 		}
 	}
-	isForSinglePods := func(w plan.Want) bool { return w.AtOnce == 1 }
-	onlyGangsWait := len(p.Wants) > 0 && !slices.ContainsFunc(p.Wants, isForSinglePods)
+	isForSinglePods := func(shortfall plan.Shortfall) bool { return shortfall.AtOnce == 1 }
+	onlyGangsWait := len(p.Shortfalls) > 0 && !slices.ContainsFunc(p.Shortfalls, isForSinglePods)
 	stoppedPreempting := b.hadClaims && len(p.Claims) == 0
 	switch {
 	case !onlyGangsWait || !slices.Equal(needsLackingMachines, b.needsLackingMachines):

@@ -177,9 +177,9 @@ func (p *preemption) missingToGuarantee(id string, pool inventory.Pool) int32 {
 // below shortPriority. That is the highest priority among the pods for which c lacks machines.
 func (p *preemption) addGuaranteedClaims(now time.Time, c *cluster, claimable map[plan.Occupied]int32, shortPriority int32) {
 	waitingPriorities := map[inventory.Pool][]int32{}
-	for _, w := range c.verdicts.wants {
-		pool := poolOfWant(w)
-		waitingPriorities[pool] = append(waitingPriorities[pool], w.Priority)
+	for _, shortfall := range c.verdicts.shortfalls {
+		pool := poolOfShortfall(shortfall)
+		waitingPriorities[pool] = append(waitingPriorities[pool], shortfall.Priority)
 	}
 	for pool, priorities := range waitingPriorities {
 		// Machines that are free, or will be free soon, count toward the guarantee first.

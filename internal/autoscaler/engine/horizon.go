@@ -25,7 +25,7 @@ const (
 	unstableDemandDivisor = 10
 	// movedPodsStayTime is how long pods stay on a machine after a consolidation has moved them there. See mayMoveAgain.
 	movedPodsStayTime = time.Hour
-	// halfOfCost is the value of Allotment.Keeps for pods that are worth half of their machine's cost.
+	// halfOfCost is the value of Assignment.TargetUsage for pods that are worth half of their machine's cost.
 	halfOfCost = 500
 	// historyRetention is how long the history of a need without pods is kept.
 	historyRetention = time.Hour
@@ -133,36 +133,36 @@ func (h *savingHorizon) recordPodCount(now time.Time, need string, pods int32) n
 	return history
 }
 
-// holdsMovedPods reports whether an allotment has pods that a consolidation has moved to the machine, or is about to move there.
+// holdsMovedPods reports whether an assignment has pods that a consolidation has moved to the machine, or is about to move there.
 // The planner does not move such pods again.
-func holdsMovedPods(a plan.Allotment) bool { return a.Keeps > 0 }
+func holdsMovedPods(a plan.Assignment) bool { return a.TargetUsage > 0 }
 
 // recordClusterSizeAtMove remembers the cluster's total number of pods at the time when a consolidation moved pods to the machine. Later,
 // mayMoveAgain compares it with the current total to detect a change in demand.
 func (h *savingHorizon) recordClusterSizeAtMove(m *machine.Machine) {
-	if !holdsMovedPods(m.Allotment) {
+	if !holdsMovedPods(m.Assignment) {
 		m.Steady.ClusterPodsAtMove = 0
 	} else if m.Steady.ClusterPodsAtMove == 0 {
 		m.Steady.ClusterPodsAtMove = h.totalPods
 	}
 }
 
-// describe sets Retiring and SavingLasts in the planner's input for an Active machine. If a consolidation has moved pods to the machine, it
+// describe sets Retiring and SavingsHorizon in the planner's input for an Active machine. If a consolidation has moved pods to the machine, it
 // also tracks how long the pods have been there, and tells the planner once they may be moved again.
 func (h *savingHorizon) describe(now time.Time, m *machine.Machine, in *plan.Machine) {
 	in.Retiring = m.Retiring
 	podsFitElsewhere := in.Retiring != nil && in.Retiring.Fits
 	steadyTime := h.updateSteadyTime(now, m, podsFitElsewhere)
 	sinceDemandReturned := now.Sub(h.returnedAt)
-	in.SavingLasts = min(max(steadyTime, h.fallHorizon(), sinceDemandReturned), longestSaving)
+	in.SavingsHorizon = min(max(steadyTime, h.fallHorizon(), sinceDemandReturned), longestSaving)
 	switch {
-	case !holdsMovedPods(m.Allotment):
+	case !holdsMovedPods(m.Assignment):
 		m.Steady.MovedPodsSince = time.Time{}
 		m.Steady.PodsBeforeMove = m.PlannedPods()
 	case m.Steady.MovedPodsSince.IsZero():
 		m.Steady.MovedPodsSince = now
 	case h.mayMoveAgain(now, m, podsFitElsewhere):
-		in.Allotment.Keeps = 0 // allows the planner to move the pods
+		in.Assignment.TargetUsage = 0 // allows the planner to move the pods
 	}
 }
 
@@ -179,7 +179,7 @@ func (h *savingHorizon) mayMoveAgain(now time.Time, m *machine.Machine, podsFitE
 	demandChanged := h.changedAt.Sub(steady.MovedPodsSince) > drainTime || h.totalPods != steady.ClusterPodsAtMove
 	age := now.Sub(steady.MovedPodsSince)
 	gotNoPod := m.PlannedPods() <= steady.PodsBeforeMove
-	isFarTooDear := m.Allotment.Keeps < halfOfCost
+	isFarTooDear := m.Assignment.TargetUsage < halfOfCost
 	if demandChanged || (gotNoPod && isFarTooDear) {
 		return age >= movedPodsStayTime
 	}
@@ -215,7 +215,7 @@ func (h *savingHorizon) updateSteadyTime(now time.Time, m *machine.Machine, pods
 	// lost half of its pods.
 	needsNewMachines := !podsFitElsewhere
 	hasMostOfItsPods := pods > steady.Most/2
-	if needsNewMachines && hasMostOfItsPods && maputil.Overlap(m.Allotment.Pods, h.returnedNeeds) {
+	if needsNewMachines && hasMostOfItsPods && maputil.Overlap(m.Assignment.Pods, h.returnedNeeds) {
 		return now.Sub(steady.Since) / unstableDemandDivisor
 	}
 	return now.Sub(steady.Since)

@@ -33,13 +33,13 @@ func TestHowLongASavingLasts(t *testing.T) {
 		{"the machine is running empty", 4 * time.Hour, 14, 5, true, 0},
 	} {
 		horizon.demand.Needs = map[string]*podneeds.Need{"web": {Count: step.need}}
-		m.Allotment.Pods = map[string]int32{"web": step.machine}
+		m.Assignment.Pods = map[string]int32{"web": step.machine}
 		m.Retiring = &plan.Retiring{Fits: step.fits}
 		var in plan.Machine
 		horizon.update(start.Add(step.at))
 		horizon.describe(start.Add(step.at), m, &in)
-		if in.SavingLasts != step.want {
-			t.Errorf("%s: %s, want %s", step.rule, in.SavingLasts, step.want)
+		if in.SavingsHorizon != step.want {
+			t.Errorf("%s: %s, want %s", step.rule, in.SavingsHorizon, step.want)
 		}
 	}
 }

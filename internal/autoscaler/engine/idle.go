@@ -34,7 +34,7 @@ type idleMachines struct {
 	// elsewhere counts the idle machines of other clusters by source, at the start of the last plan.
 	elsewhere map[inventory.Pool]int32
 	// useful counts those of them that would replace machines of this cluster.
-	useful []plan.Want
+	useful []plan.Shortfall
 }
 
 // idleFleet is what idleMachines has to know about all clusters.
@@ -69,11 +69,11 @@ func keepsIdle(o *provider.Offering) bool {
 
 // isIdle reports whether a machine has no pods, and could get some.
 func (k *idleMachines) isIdle(now time.Time, m *machine.Machine) bool {
-	inUse := len(m.Allotment.Pods) > 0 || len(m.Trial) > 0 || k.demand.HasPods(m)
-	if m.State != machine.Active || inUse || m.Leaving() || m.Allotment.Leaving {
+	inUse := len(m.Assignment.Pods) > 0 || len(m.Trial) > 0 || k.demand.HasPods(m)
+	if m.State != machine.Active || inUse || m.Leaving() || m.Assignment.Leaving {
 		return false
 	}
-	schedulerHasRejectedIt := len(m.Allotment.Full) > 0
+	schedulerHasRejectedIt := len(m.Assignment.Full) > 0
 	return !schedulerHasRejectedIt && !k.machines.NodeHealth.Unschedulable(now, m)
 }
 
@@ -113,7 +113,7 @@ func (k *idleMachines) track(now time.Time) {
 		return k.machines.ByID[m.ID] != m || !keepsIdle(k.Offering(m.Offering)) || (!isHandedOver && !k.isIdle(now, m))
 	})
 	for _, m := range k.machines.Sorted() {
-		if len(m.Allotment.Pods) == 0 && k.all[m] == nil && keepsIdle(k.Offering(m.Offering)) && k.isIdle(now, m) {
+		if len(m.Assignment.Pods) == 0 && k.all[m] == nil && keepsIdle(k.Offering(m.Offering)) && k.isIdle(now, m) {
 			k.all[m] = &idleMachine{since: now}
 		}
 	}
@@ -236,7 +236,7 @@ func (k *idleMachines) updateUseful() (changed bool) {
 			continue
 		}
 		if n := k.usesFor(o, pool); n > 0 {
-			k.useful = append(k.useful, plan.Want{Offering: source.Offering, Domain: source.Domain, Priority: machine.PriorityNoPods, Machines: n, AtOnce: 1})
+			k.useful = append(k.useful, plan.Shortfall{Offering: source.Offering, Domain: source.Domain, Priority: machine.PriorityNoPods, Machines: n, AtOnce: 1})
 		}
 	}
 	return !slices.Equal(last, k.useful)
@@ -256,7 +256,7 @@ func (k *idleMachines) usesFor(o *provider.Offering, pool inventory.Pool) (machi
 	fits := func(n *podneeds.Need) bool { return fitting[n.ID] }
 	machines = int32(k.machines.Count(func(m *machine.Machine) bool {
 		own := k.Offering(m.Offering)
-		return own != nil && !own.Prepaid && k.demand.NeedOf(m.Allotment.Pods, fits) != nil
+		return own != nil && !own.Prepaid && k.demand.NeedOf(m.Assignment.Pods, fits) != nil
 	}))
 	// The pods may be unable to move. So it asks for one more than it is starting: a machine that is given up in vain costs its cluster a boot.
 	machines = min(machines, 1+countStarting(k.machines.In(pool)))

@@ -40,19 +40,19 @@ func (s *idleStock) idleElsewhere(cluster string) map[inventory.Pool]int32 {
 // within reach shows nothing of that kind.
 func (s *idleStock) wanted(source inventory.Pool, holder string, withinReach int32) int32 {
 	var machines int64
-	add := func(cluster string, wants []plan.Want) {
-		for _, w := range wants {
-			if poolOfWant(w) == source && (cluster != holder || w.AtOnce <= withinReach) {
-				machines += int64(w.Machines)
+	add := func(cluster string, shortfalls []plan.Shortfall) {
+		for _, shortfall := range shortfalls {
+			if poolOfShortfall(shortfall) == source && (cluster != holder || shortfall.AtOnce <= withinReach) {
+				machines += int64(shortfall.Machines)
 			}
 		}
 	}
 	for id, c := range s.ownClusters {
-		add(id, c.verdicts.wants)
+		add(id, c.verdicts.shortfalls)
 		add(id, c.idle.useful)
 	}
 	for id, peer := range s.peerClusters {
-		add(id, peer.Wants)
+		add(id, peer.Shortfalls)
 	}
 	return int32(min(machines, math.MaxInt32))
 }

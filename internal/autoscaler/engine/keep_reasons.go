@@ -74,7 +74,7 @@ func (k *keepReasons) update(now time.Time, p *plan.Plan) {
 		for len(retiring) > 0 && retiring[0].Machine < m.ID {
 			retiring = retiring[1:]
 		}
-		waitsForDefaultBudget := noDefaultBudget && m.Allotment.Leaving && k.brakes.hasDefaultBudget(m, consolidation)
+		waitsForDefaultBudget := noDefaultBudget && m.Assignment.Leaving && k.brakes.hasDefaultBudget(m, consolidation)
 		facts := brakeFacts{
 			retiring:      len(retiring) > 0 && retiring[0].Machine == m.ID,
 			noBudget:      noBudget || waitsForDefaultBudget,
@@ -107,7 +107,7 @@ func departureReason(m *machine.Machine) (reason keepreason.Stay, found bool) {
 	blockedByPods := m.DueState.Get().Held
 	wasRefused := m.Due() && m.Pauses.Get().Refusals > 0
 	switch {
-	case m.Leaving() || m.Allotment.Leaving:
+	case m.Leaving() || m.Assignment.Leaving:
 		return keepreason.Stay{Reason: keepreason.Leaving, Message: leavingText(m)}, true
 	case m.Outdated != "":
 		return keepreason.Stay{Reason: keepreason.Outdated, Message: m.Outdated}, true
@@ -119,7 +119,7 @@ func departureReason(m *machine.Machine) (reason keepreason.Stay, found bool) {
 
 func (k *keepReasons) holdsHeadroom(m *machine.Machine) bool {
 	isHeadroom := func(n *podneeds.Need) bool { return n.Headroom > 0 }
-	return k.demand.HasHeadroom && k.demand.NeedOf(m.Allotment.Pods, isHeadroom) != nil
+	return k.demand.HasHeadroom && k.demand.NeedOf(m.Assignment.Pods, isHeadroom) != nil
 }
 
 // leavingText returns the message for a machine that is being removed. If the machine has no removal cause yet, a plan is consolidating it.

@@ -71,9 +71,9 @@ func TestTheFeedSaysWhyMachinesStay(t *testing.T) {
 		{"a refusal", plan.Plan{}, func(s *scripted) {
 			s.clusters["east"].machines.ByID["b"].Pauses.Edit().DoNotMoveUntil = epoch.Add(time.Hour)
 		}, []stay{{Machine: "b", Reason: "Refusal", Until: epoch.Add(time.Hour)}}},
-		{"a consolidation that waits", plan.Plan{Allotments: map[string]plan.Allotment{"a": {Leaving: true}}}, func(*scripted) {},
+		{"a consolidation that waits", plan.Plan{Assignments: map[string]plan.Assignment{"a": {Leaving: true}}}, func(*scripted) {},
 			[]stay{{Machine: "a", Reason: "Leaving", Message: "cause Consolidated"}}},
-		{"headroom", plan.Plan{Allotments: map[string]plan.Allotment{"a": {Pods: map[string]int32{"web": 1}}, "b": {Pods: map[string]int32{"spare": 1}}}},
+		{"headroom", plan.Plan{Assignments: map[string]plan.Assignment{"a": {Pods: map[string]int32{"web": 1}}, "b": {Pods: map[string]int32{"spare": 1}}}},
 			func(s *scripted) {
 				s.needs = []podneeds.Need{{ID: "spare", Count: 1, Headroom: 1}, {ID: "web", Count: 1}}
 			}, []stay{{Machine: "b", Reason: "Headroom"}}},

@@ -28,20 +28,20 @@ import (
 // launcher carries out the part of a plan that adds capacity.
 type launcher struct {
 	*scope.Scope
-	demand         *rollups.Demand
-	flapping       *failures.Flapping
-	machines       *lifecycle.Machines
-	idleRetention  *scaledown.IdleRetention
-	setbacks       *failures.Setbacks
-	unusedLaunches *failures.UnusedLaunchBudget
-	reservations   *reservations
+	demand             *rollups.Demand
+	flapping           *failures.Flapping
+	machines           *lifecycle.Machines
+	idleRetention      *scaledown.IdleRetention
+	schedulingBackoffs *failures.SchedulingBackoffs
+	unusedLaunches     *failures.UnusedLaunchBudget
+	reservations       *reservations
 }
 
-// applyAllotments stores each existing machine's new allotment, which is the pods that the plan has placed on it. If an allotment has changed,
+// applyAssignments stores each existing machine's new assignment, which is the pods that the plan has placed on it. If an assignment has changed,
 // it also schedules a save, and records any planned pods that the scheduler failed to place there.
-func (l launcher) applyAllotments(now time.Time, p *plan.Plan) {
+func (l launcher) applyAssignments(now time.Time, p *plan.Plan) {
 	for _, m := range l.machines.Sorted() {
-		next, planned := p.Allotments[m.ID]
+		next, planned := p.Assignments[m.ID]
 		if !planned {
 			continue
 		}
@@ -50,13 +50,13 @@ func (l launcher) applyAllotments(now time.Time, p *plan.Plan) {
 		if running, _ := l.demand.PodsOn(m); len(running) > 0 && maputil.Equal(running, next.Pods) {
 			next.Pods = running
 		}
-		if sameAllotment(m.Allotment, next) {
-			m.Allotment.Pods = next.Pods // the content is equal, but this lets the old map be freed
+		if sameAssignment(m.Assignment, next) {
+			m.Assignment.Pods = next.Pods // the content is equal, but this lets the old map be freed
 			continue
 		}
 		l.demand.Allot(now, m, next.Pods)
-		l.recordUnplacedPods(now, m.Allotment, next)
-		m.Allotment = next
+		l.recordUnplacedPods(now, m.Assignment, next)
+		m.Assignment = next
 		l.ScheduleSave()
 		if m.InFlight() { // the feed shows the planned pods of machines that are not Ready yet
 			l.expectRequestedResources(m)
@@ -66,12 +66,12 @@ func (l launcher) applyAllotments(now time.Time, p *plan.Plan) {
 	}
 }
 
-// recordUnplacedPods records the needs whose pods stayed pending although a machine had room for them. Allotment.Full lists these needs. To
-// count each one only once, it skips the needs that the previous allotment already listed.
-func (l launcher) recordUnplacedPods(now time.Time, previous, next plan.Allotment) {
+// recordUnplacedPods records the needs whose pods stayed pending although a machine had room for them. Assignment.Full lists these needs. To
+// count each one only once, it skips the needs that the previous assignment already listed.
+func (l launcher) recordUnplacedPods(now time.Time, previous, next plan.Assignment) {
 	for _, needID := range next.Full {
 		if !slices.Contains(previous.Full, needID) {
-			l.setbacks.Missed(now, needID)
+			l.schedulingBackoffs.Missed(now, needID)
 		}
 	}
 }
@@ -84,7 +84,7 @@ func (l launcher) expectRequestedResources(m *machine.Machine) {
 	awaited := m.KnownAllocatable()
 	for name, amount := range l.machines.Corrections.PlannedSize(m) {
 		requestsIt := func(n *podneeds.Need) bool { return n.Profile.Resources[name] > 0 }
-		if awaited[name] != amount && l.demand.NeedOf(m.Allotment.Pods, requestsIt) != nil {
+		if awaited[name] != amount && l.demand.NeedOf(m.Assignment.Pods, requestsIt) != nil {
 			m.Learned = m.Learned.Add(capacity.Resources{name: amount})
 		}
 	}
@@ -100,10 +100,10 @@ func (l launcher) recordWantedDevices(m *machine.Machine) {
 	}
 }
 
-// sameAllotment reports whether two allotments are equal. It runs for each machine after each plan, so it avoids reflect.DeepEqual, which
+// sameAssignment reports whether two assignments are equal. It runs for each machine after each plan, so it avoids reflect.DeepEqual, which
 // would take a tenth of the engine's time.
-func sameAllotment(a, b plan.Allotment) bool {
-	return a.Leaving == b.Leaving && a.Keeps == b.Keeps && slices.Equal(a.Full, b.Full) && maputil.Equal(a.Pods, b.Pods)
+func sameAssignment(a, b plan.Assignment) bool {
+	return a.Leaving == b.Leaving && a.TargetUsage == b.TargetUsage && slices.Equal(a.Full, b.Full) && maputil.Equal(a.Pods, b.Pods)
 }
 
 // launch adds a machine in the state Requested for each launch of a plan, and subtracts the machines from the cluster's reservations. The
@@ -136,7 +136,7 @@ func (l launcher) launch(now time.Time, offerings []capacity.Offering, expectedS
 		failingAreas := l.machines.UnhealthyPools.Among(failures.AreasOf(pool, zone))
 		// A gang needs all its machines at once, so it cannot wait for a probe. Pods that only have to share a domain can start one by one.
 		probeInProgress := probedAreas.HasAny(failingAreas...)
-		isIndivisible := gang != "" && (offering.Atomic || l.demand.NeedOf(launch.Allotment.Pods, rollups.IsGang) != nil)
+		isIndivisible := gang != "" && (offering.Atomic || l.demand.NeedOf(launch.Assignment.Pods, rollups.IsGang) != nil)
 		if probeInProgress && !isIndivisible {
 			l.Wake(now) // the next plan finds other machines for the pods
 			continue
@@ -178,7 +178,7 @@ func (l launcher) tryStartRetry(pool inventory.Pool, beingRetried map[*failures.
 func (l launcher) addMachine(now time.Time, m *machine.Machine, launch plan.Launch, p *plan.Plan) {
 	if l.isForNewDemand(launch) {
 		l.idleRetention.Launched(now, poolOfLaunch(&launch))
-		planFoundSaving := p.Wasteful // if so, the launch may belong to that saving, and is no sign of flapping
+		planFoundSaving := p.FoundSavings // if so, the launch may belong to that saving, and is no sign of flapping
 		if !planFoundSaving {
 			l.flapping.Launched(now, launch)
 		}
@@ -199,8 +199,10 @@ func (l launcher) isForNewDemand(launch plan.Launch) bool {
 	if isForConsolidation(launch) || len(launch.Trial) > 0 {
 		return false
 	}
-	affectsLaunch := func(setback checkpoint.Setback) bool { return launch.Allotment.Pods[setback.Need] > 0 }
-	return !slices.ContainsFunc(l.setbacks.All, affectsLaunch)
+	affectsLaunch := func(schedulingBackoff checkpoint.SchedulingBackoff) bool {
+		return launch.Assignment.Pods[schedulingBackoff.Need] > 0
+	}
+	return !slices.ContainsFunc(l.schedulingBackoffs.All, affectsLaunch)
 }
 
 // maxOfferingNameInID is how many characters of the offering's name go into a machine's ID. The ID has to be a DNS label.
@@ -217,12 +219,12 @@ func machineID(offering, random string) string {
 // reported. It is empty if they matched what the offering promises.
 func (l launcher) newMachine(now time.Time, o *capacity.Offering, launch plan.Launch, expectedSize capacity.Resources) *machine.Machine {
 	m := &machine.Machine{
-		State:     machine.Requested,
-		Since:     now,
-		Cost:      inventory.CostIn(o, launch.Domain),
-		Allotment: launch.Allotment,
-		Trial:     launch.Trial,
-		Learned:   expectedSize,
+		State:      machine.Requested,
+		Since:      now,
+		Cost:       inventory.CostIn(o, launch.Domain),
+		Assignment: launch.Assignment,
+		Trial:      launch.Trial,
+		Learned:    expectedSize,
 		Request: provider.Request{
 			Ref:          provider.Ref{ID: machineID(o.Name, l.NewID())},
 			Offering:     o.Name,
@@ -261,7 +263,7 @@ func (l launcher) requestsResource(m *machine.Machine, name corev1.ResourceName)
 // gangKey returns a key that identifies a launch's gang and pool. It returns "" if no gang's pods are planned on the new machine.
 func (l launcher) gangKey(launch plan.Launch) string {
 	isGang := func(n *podneeds.Need) bool { return n.Profile.Group != nil }
-	need := l.demand.NeedOf(launch.Allotment.Pods, isGang)
+	need := l.demand.NeedOf(launch.Assignment.Pods, isGang)
 	if need == nil {
 		return ""
 	}
@@ -271,8 +273,8 @@ func (l launcher) gangKey(launch plan.Launch) string {
 // describeLaunch returns the purpose of a launch for the log, such as "3 pods of NEED in DOMAIN".
 func describeLaunch(l plan.Launch) string {
 	var parts []string
-	for _, id := range slices.Sorted(maps.Keys(l.Allotment.Pods)) {
-		parts = append(parts, fmt.Sprintf("%d pods of %s", l.Allotment.Pods[id], id))
+	for _, id := range slices.Sorted(maps.Keys(l.Assignment.Pods)) {
+		parts = append(parts, fmt.Sprintf("%d pods of %s", l.Assignment.Pods[id], id))
 	}
 	for _, id := range l.Trial {
 		parts = append(parts, "a trial with "+id)

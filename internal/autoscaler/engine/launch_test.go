@@ -8,15 +8,15 @@ import (
 )
 
 // A field that is not compared would not be stored when only it changes.
-func TestEveryFieldOfAnAllotmentIsCompared(t *testing.T) {
-	all := plan.Allotment{Pods: map[string]int32{"web": 1}, Full: []string{"web"}, Leaving: true, Keeps: 1}
-	if !sameAllotment(all, all) {
+func TestEveryFieldOfAnAssignmentIsCompared(t *testing.T) {
+	all := plan.Assignment{Pods: map[string]int32{"web": 1}, Full: []string{"web"}, Leaving: true, TargetUsage: 1}
+	if !sameAssignment(all, all) {
 		t.Error("an allotment differs from itself")
 	}
 	for i, field := range reflect.VisibleFields(reflect.TypeOf(all)) {
 		without := all
 		reflect.ValueOf(&without).Elem().Field(i).SetZero()
-		if sameAllotment(all, without) {
+		if sameAssignment(all, without) {
 			t.Errorf("%s is not compared, or the test does not set it", field.Name)
 		}
 	}

@@ -69,7 +69,7 @@ func (e *Engine) MarkUnreachable(now, started time.Time, id string) {
 	if c := e.clusters[id]; c != nil && c.halted == nil {
 		c.machines.Handover.Lost(now, started, c.Scope)
 		c.reclaims.withdrawAll(now, unreachableReason)
-		c.verdicts.setWants(now, nil)
+		c.verdicts.setShortfalls(now, nil)
 		e.applyClaims(now, &c.claims, nil)
 	}
 }

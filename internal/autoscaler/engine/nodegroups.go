@@ -241,7 +241,7 @@ func (n *nodeGroups) keepReason(now time.Time, m *machine.Machine) (reason keepr
 		return noBudgetReason(g), true
 	}
 	// ConsolidateAfter does not stop a consolidation that a plan has already begun.
-	if n.hasLongerDelay(g) && !m.Allotment.Leaving {
+	if n.hasLongerDelay(g) && !m.Assignment.Leaving {
 		podsChangedRecently := n.RequeueIfBefore(now, m.QuietSince.Add(g.ConsolidateAfter))
 		if podsChangedRecently {
 			return groupReason(g.Name + " waits for " + g.ConsolidateAfter.String() + " after a change of the node's pods"), true
@@ -299,7 +299,7 @@ func (n *nodeGroups) mustKeepPods(now time.Time, m *machine.Machine, budget grou
 	if n.savingCause(m) != capacity.RemovalConsolidated {
 		return false // the machine is empty
 	}
-	consolidationHasBegun := m.Allotment.Leaving
+	consolidationHasBegun := m.Assignment.Leaving
 	return budget(m, capacity.RemovalConsolidated) == 0 && !consolidationHasBegun
 }
 

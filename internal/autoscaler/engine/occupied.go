@@ -14,8 +14,8 @@ func poolOfRow(row plan.Occupied) inventory.Pool {
 	return inventory.Pool{Offering: row.Offering, Domain: row.Domain}
 }
 
-func poolOfWant(w plan.Want) inventory.Pool {
-	return inventory.Pool{Offering: w.Offering, Domain: w.Domain}
+func poolOfShortfall(shortfall plan.Shortfall) inventory.Pool {
+	return inventory.Pool{Offering: shortfall.Offering, Domain: shortfall.Domain}
 }
 
 // occupiedKey returns the key for a map that counts machines by pool and priority. The key is a row whose field Machines is 0.

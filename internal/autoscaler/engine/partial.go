@@ -28,9 +28,9 @@ func markPartial(demand *rollups.Demand, machines *lifecycle.Machines, unused *f
 		if !isTracked(m) {
 			continue
 		}
-		if demand.NeedOf(m.Allotment.Pods, hasStarted) != nil {
+		if demand.NeedOf(m.Assignment.Pods, hasStarted) != nil {
 			m.Awaits = ""
-		} else if need := demand.NeedOf(m.Allotment.Pods, anyNeed); need != nil {
+		} else if need := demand.NeedOf(m.Assignment.Pods, anyNeed); need != nil {
 			m.Awaits = need.ID
 		}
 		if m.Awaits == "" {

@@ -57,7 +57,7 @@ func (e *Engine) Begin(now time.Time) (b Batch, more bool) {
 	// Tell the planner which clusters wait for stock, so that it leaves them their part of the free machines.
 	waitingClusters := e.arbiter.waitingClusters(now, stock)
 	for _, in := range b.Clusters {
-		in.Rivals = waitingClusters
+		in.Competitors = waitingClusters
 	}
 	b.Offerings = stock.Remaining()
 	more = len(e.shared.PlanQueue.Due) > 0
@@ -225,16 +225,16 @@ func (c *cluster) endPlan() {
 // applyPlan carries out a whole plan, including its effects on other clusters, and sets the timer for the cluster's next plan.
 func (e *Engine) applyPlan(now time.Time, c *cluster, offerings []capacity.Offering, in *plan.Cluster, p *plan.Plan) {
 	previousWaitingPriority := c.verdicts.highestShortPriority()
-	c.verdicts.protectedOfferings = e.protectedOfferings(now, c, p.Wants)
+	c.verdicts.protectedOfferings = e.protectedOfferings(now, c, p.Shortfalls)
 	c.applyPlan(now, offerings, in, p)
 	c.keepReasons.update(now, p)
 	e.applyClaims(now, &c.claims, renamePools(p.Claims, c.Stock.Source))
-	previousWants := c.verdicts.wants
-	waitsForNewPool := c.verdicts.setWants(now, wantsBySource(p.Wants, c.Stock.Usage))
+	previousWants := c.verdicts.shortfalls
+	waitsForNewPool := c.verdicts.setShortfalls(now, shortfallsBySource(p.Shortfalls, c.Stock.Usage))
 	if offersChanged := e.idle.recordOffers(c); offersChanged && in.SharesStock {
 		e.idle.announceOffers(now)
 	}
-	if usesChanged := c.idle.updateUseful(); usesChanged || !slices.Equal(previousWants, c.verdicts.wants) {
+	if usesChanged := c.idle.updateUseful(); usesChanged || !slices.Equal(previousWants, c.verdicts.shortfalls) {
 		e.idle.wakeHolders(now)
 	}
 	if e.preemptionEnabled() {
@@ -245,8 +245,8 @@ func (e *Engine) applyPlan(now time.Time, c *cluster, offerings []capacity.Offer
 			c.Wake(now)
 		}
 	}
-	waitsForStock := len(p.Wants) > 0
-	othersAlsoWait := len(in.Rivals) > 0
+	waitsForStock := len(p.Shortfalls) > 0
+	othersAlsoWait := len(in.Competitors) > 0
 	if waitsForStock && othersAlsoWait {
 		// The plan may have left free machines for the other clusters. Plan again when the hold ends, so that this cluster can take any
 		// machines that are still free.

@@ -38,7 +38,7 @@ func (p *preemption) shareOf(now time.Time, c *cluster) clusterShare {
 	part := clusterShare{
 		Used:       append(used, c.reservations.shareRows()...),
 		Claims:     c.claims.remote,
-		Wants:      slices.Concat(c.verdicts.wants, c.idle.useful),
+		Shortfalls: slices.Concat(c.verdicts.shortfalls, c.idle.useful),
 		Offers:     c.idle.offered(),
 		ShortSince: c.verdicts.shortSince.UTC(),
 	}

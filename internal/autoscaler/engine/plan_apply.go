@@ -9,15 +9,15 @@ import (
 	"github.com/drover-sh/drover/internal/plan"
 )
 
-// applyPlan carries out a plan for one cluster: it stores the allotments and verdicts, launches machines, and starts or cancels removals. In a
+// applyPlan carries out a plan for one cluster: it stores the assignments and verdicts, launches machines, and starts or cancels removals. In a
 // dry run, it only publishes the verdicts. planInput is the input from which the plan was made.
 func (c *cluster) applyPlan(now time.Time, offerings []capacity.Offering, planInput *plan.Cluster, p *plan.Plan) {
 	c.memory = p.Memory
 	c.consolidation.recordPlan(now, planInput, p)
 	if !c.Policy.DryRun {
-		c.launcher.applyAllotments(now, p)
+		c.launcher.applyAssignments(now, p)
 	}
-	c.setbacks.Add(now, p.Setbacks)
+	c.schedulingBackoffs.Add(now, p.SchedulingBackoffs)
 	c.unmanagedPods.Explain(p.Verdicts)
 	c.devices.Explain(p.Verdicts)
 	p.Verdicts = c.deviceLearner.Explain(now, p.Verdicts)
@@ -36,7 +36,7 @@ func (c *cluster) applyPlan(now time.Time, offerings []capacity.Offering, planIn
 			lacksSurvey := !c.launcher.cancelLaunches(now, p.Cancel)
 			needsSurvey = needsSurvey || lacksSurvey
 		}
-		c.reclaims.withdrawNeeded(now, planInput, p.Allotments)
+		c.reclaims.withdrawNeeded(now, planInput, p.Assignments)
 	}
 	c.demand.SetSurvey(now, needsSurvey)
 	c.applyRemovals(now, p)
@@ -48,10 +48,10 @@ func (c *cluster) needsSurvey(now time.Time, in *plan.Cluster, p *plan.Plan) boo
 	_, leavesOutPods := c.unmanagedPods.NeedsSurvey(now)
 	isUnschedulable := func(m plan.Machine) bool { return m.Unschedulable }
 	mayHaveStartupTaint := func(m *machine.Machine) bool { return m.Unproven }
-	return p.NeedsStanding ||
+	return p.NeedsPodsByNode ||
 		c.consolidation.needsSurvey ||
 		c.replacer.needsSurvey() ||
-		c.setbacks.NeedsSurvey() ||
+		c.schedulingBackoffs.NeedsSurvey() ||
 		c.unusedLaunches.NeedsSurvey() ||
 		c.demand.Successors.StopReason() != "" ||
 		c.groups.needsSurvey ||
@@ -99,7 +99,7 @@ func (c *cluster) terminateDrained(now time.Time) {
 		c.machines.Terminate(now, m, "drained")
 		// If the machine was removed because the scheduler would not use its pool, the removal is no sign of falling demand. So it does not
 		// count toward flapping.
-		schedulerRejectedPool := c.setbacks.Tried(m)
+		schedulerRejectedPool := c.schedulingBackoffs.Tried(m)
 		if !schedulerRejectedPool {
 			c.flapping.Removed(now, m)
 		}

@@ -70,8 +70,8 @@ func (c *cluster) applyChangedNeeds(now time.Time) {
 	previous := c.demand.TakePlanned()
 	c.reusable.hasCause = c.QueueEntry.Woken || previous != nil
 	c.retiring.rememberSpreads(now, previous, c.demand.Needs)
-	c.setbacks.Inherit(previous)
-	migrateAllotments(previous, c.demand.Last.Needs, c.machines)
+	c.schedulingBackoffs.Inherit(previous)
+	migrateAssignments(previous, c.demand.Last.Needs, c.machines)
 }
 
 // applyTimedRules makes the updates that do not depend on the result of a plan. For example, it enforces deadlines, ends expired pauses and
@@ -104,8 +104,8 @@ func (c *cluster) applyTimedRules(now time.Time) {
 	c.replacer.start(now)
 }
 
-// runsUnplannedPods reports whether an adopted machine runs pods that are not in its allotment yet. An adopted machine starts without an
-// allotment, and gets its first one from the running pods in a survey.
+// runsUnplannedPods reports whether an adopted machine runs pods that are not in its assignment yet. An adopted machine starts without an
+// assignment, and gets its first one from the running pods in a survey.
 func (c *cluster) runsUnplannedPods(m *machine.Machine) bool {
 	survey := c.demand.Last.Standing
 	return m.Unplanned && m.State == machine.Active && len(survey[m.ID]) > 0
@@ -115,25 +115,25 @@ func (c *cluster) runsUnplannedPods(m *machine.Machine) bool {
 func (c *cluster) newPlanInput(now time.Time) *plan.Cluster {
 	fairShare := c.ShareOf(c.ID)
 	return &plan.Cluster{
-		ID:              c.ID,
-		Held:            c.brakes.holdReason != "",
-		HeldReason:      c.brakes.holdReason,
-		Closed:          c.machines.Backoffs.Closed(now),
-		Limits:          remainingLimits(now, c.machines, c.demand.Last.Quotas),
-		Setbacks:        c.setbacks.Current(now),
-		ShortSince:      c.verdicts.shortSince,
-		NodeCost:        c.Policy.NodeCostPerHour,
-		PreferenceShare: c.Policy.PreferenceShare,
-		SecondNode:      c.Policy.SecondNode,
-		Memory:          c.memory,
-		Barred:          c.Barred(),
-		Reserved:        c.reservations.usableByOffering(),
-		SameStock:       c.Stock.SameStock,
-		Avoided:         c.machines.Interruptions.Avoided(now),
-		Weight:          fairShare.Weight,
-		Guaranteed:      fairShare.Guaranteed,
-		MaxPriority:     fairShare.MaxPriority,
-		EndsSooner:      c.Stock.Index.EndsSooner,
+		ID:                 c.ID,
+		Held:               c.brakes.holdReason != "",
+		HeldReason:         c.brakes.holdReason,
+		Closed:             c.machines.Backoffs.Closed(now),
+		Limits:             remainingLimits(now, c.machines, c.demand.Last.Quotas),
+		SchedulingBackoffs: c.schedulingBackoffs.Current(now),
+		ShortSince:         c.verdicts.shortSince,
+		NodeCost:           c.Policy.NodeCostPerHour,
+		PreferenceShare:    c.Policy.PreferenceShare,
+		SecondNode:         c.Policy.SecondNode,
+		Memory:             c.memory,
+		Barred:             c.Barred(),
+		Reserved:           c.reservations.usableByOffering(),
+		SameStock:          c.Stock.SameStock,
+		Avoided:            c.machines.Interruptions.Avoided(now),
+		Weight:             fairShare.Weight,
+		Guaranteed:         fairShare.Guaranteed,
+		MaxPriority:        fairShare.MaxPriority,
+		EndsSooner:         c.Stock.Index.EndsSooner,
 	}
 }
 
@@ -150,10 +150,10 @@ func (c *cluster) describeDemand(now time.Time, in *plan.Cluster) {
 	last := c.demand.Last
 	in.Needs = last.Needs
 	in.Daemons = last.Daemons
-	in.Standing = c.demand.Standing(now, &c.machines.Index)
+	in.PodsByNode = c.demand.Standing(now, &c.machines.Index)
 	in.Replicas = last.Replicas
 	in.IgnoresPlans = c.demand.IgnoresPlans
-	in.Correct = c.demand.Corrects(now)
+	in.FollowRunningPods = c.demand.Corrects(now)
 	in.EvictionWeights = last.EvictionWeights
 	in.StaticRoom = last.StaticRoom
 }
@@ -167,7 +167,7 @@ func (c *cluster) timerSlack() time.Duration {
 	if delay == 0 || !c.demand.LocatesAll() {
 		return 0
 	}
-	isLeaving := func(m *machine.Machine) bool { return m.Leaving() || m.Allotment.Leaving }
+	isLeaving := func(m *machine.Machine) bool { return m.Leaving() || m.Assignment.Leaving }
 	if len(c.reclaims.all) > 0 || slices.ContainsFunc(c.machines.Sorted(), isLeaving) {
 		return 0
 	}
@@ -197,7 +197,7 @@ func (c *cluster) describeMachines(now time.Time, in *plan.Cluster) {
 			Allocatable:   c.machines.Corrections.PlannedSize(m),
 			Taints:        m.Taints,
 			Cost:          m.Cost,
-			Allotment:     m.Allotment,
+			Assignment:    m.Assignment,
 			Trial:         m.Trial,
 			Settled:       m.State == machine.Reclaiming,
 			Unschedulable: c.machines.NodeHealth.Unschedulable(now, m),

@@ -23,21 +23,21 @@ func isProtected(now time.Time, m *machine.Machine) bool {
 }
 
 // protectedOfferings returns the value of verdicts.protectedOfferings for a cluster that waits for these machines.
-func (p *preemption) protectedOfferings(now time.Time, c *cluster, wants []plan.Want) (offerings map[int32]string) {
+func (p *preemption) protectedOfferings(now time.Time, c *cluster, shortfalls []plan.Shortfall) (offerings map[int32]string) {
 	if !p.preemptionEnabled() {
 		return nil
 	}
-	for _, w := range wants {
-		if offerings[w.Priority] == "" && p.isKeptByProtectedPods(now, c, w) {
-			maputil.Put(&offerings, w.Priority, w.Offering)
+	for _, shortfall := range shortfalls {
+		if offerings[shortfall.Priority] == "" && p.isKeptByProtectedPods(now, c, shortfall) {
+			maputil.Put(&offerings, shortfall.Priority, shortfall.Offering)
 		}
 	}
 	return offerings
 }
 
 // isKeptByProtectedPods reports whether another cluster has a protected machine that cluster c could otherwise preempt.
-func (p *preemption) isKeptByProtectedPods(now time.Time, c *cluster, w plan.Want) bool {
-	source := c.Stock.Source(poolOfWant(w))
+func (p *preemption) isKeptByProtectedPods(now time.Time, c *cluster, shortfall plan.Shortfall) bool {
+	source := c.Stock.Source(poolOfShortfall(shortfall))
 	belowGuarantee := p.missingToGuarantee(c.ID, source) > 0
 	for _, other := range p.ownClusters {
 		isWanted := func(m *machine.Machine) bool {
@@ -45,7 +45,7 @@ func (p *preemption) isKeptByProtectedPods(now time.Time, c *cluster, w plan.Wan
 				return false
 			}
 			priority := other.demand.Priority(m)
-			return priority < w.Priority || (priority == w.Priority && belowGuarantee)
+			return priority < shortfall.Priority || (priority == shortfall.Priority && belowGuarantee)
 		}
 		if other != c && slices.ContainsFunc(other.machines.In(source), isWanted) {
 			return true

@@ -66,7 +66,7 @@ func (inst *instruction) isSaving() bool {
 // That happens if the plan removes empty machines while the drains of a consolidation are still running.
 func (inst *instruction) updateSaving(set plan.ReclaimSet) {
 	if inst.Cause == cmp.Or(set.Cause, capacity.RemovalSurplus) {
-		inst.saving = set.Saving
+		inst.saving = set.Savings
 	}
 }
 
@@ -314,7 +314,7 @@ func (r *reclaims) withdraw(now time.Time, m *machine.Machine, why string) {
 
 // withdrawNeeded cancels the drains of machines that are needed again, because the new plan assigns pods to them. It skips drains that began
 // while the planner was running, because the plan could not consider them.
-func (r *reclaims) withdrawNeeded(now time.Time, in *plan.Cluster, planned map[string]plan.Allotment) {
+func (r *reclaims) withdrawNeeded(now time.Time, in *plan.Cluster, planned map[string]plan.Assignment) {
 	for i := range in.Machines {
 		m := r.machines.ByID[in.Machines[i].ID]
 		if m == nil || m.State != machine.Reclaiming {

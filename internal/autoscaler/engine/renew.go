@@ -79,7 +79,7 @@ func (r renewals) podsOf(m *machine.Machine) map[string]int32 {
 	if pods, surveyed := r.demand.PodsOn(m); surveyed {
 		return pods
 	}
-	return m.Allotment.Pods
+	return m.Assignment.Pods
 }
 
 func (r renewals) count(pool inventory.Pool, matches func(*machine.Machine) bool) (n int) {

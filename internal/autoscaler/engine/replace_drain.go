@@ -130,9 +130,9 @@ func (r replacer) findTargets(m *machine.Machine) (targets map[string]map[string
 			if !stays || targets[other.ID] != nil {
 				continue
 			}
-			expectsMorePods := other.Allotment.Pods[need] > running[other.ID][need]
+			expectsMorePods := other.Assignment.Pods[need] > running[other.ID][need]
 			if expectsMorePods {
-				maputil.Put(&targets, other.ID, maps.Clone(other.Allotment.Pods))
+				maputil.Put(&targets, other.ID, maps.Clone(other.Assignment.Pods))
 			}
 		}
 	}

@@ -66,7 +66,7 @@ func (r replacer) dueReason(now time.Time, m *machine.Machine, lacksRoom bool) (
 
 // hasGang reports whether pods of a gang are planned on a machine.
 func (r replacer) hasGang(m *machine.Machine) bool {
-	return r.demand.NeedOf(m.Allotment.Pods, rollups.IsGang) != nil
+	return r.demand.NeedOf(m.Assignment.Pods, rollups.IsGang) != nil
 }
 
 // isBlockedByPods reports whether protected pods or running Jobs block the replacement of a machine. It returns false if the machine's pods are

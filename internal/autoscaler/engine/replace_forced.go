@@ -68,6 +68,6 @@ func (r replacer) waitsForNewMachines(oldMachine *machine.Machine) bool {
 		}
 		// Do not wait for a machine that was requested long after the replacement began. Such a machine is meant for new pods.
 		isForThisReplacement := m.RequestedAt.Sub(oldMachine.CausedAt) < r.Policy.RegistrationDeadline
-		return isForThisReplacement && r.demand.NeedOf(m.Allotment.Pods, runsOnOldMachine) != nil
+		return isForThisReplacement && r.demand.NeedOf(m.Assignment.Pods, runsOnOldMachine) != nil
 	})
 }

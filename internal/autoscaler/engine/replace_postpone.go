@@ -40,7 +40,7 @@ func (r replacer) postpone(now time.Time, needs []podneeds.Need, verdicts []plan
 		// Consider both the running and the planned pods. If a need appears in both maps, use the planned count.
 		pods := map[string]int32{}
 		maps.Copy(pods, r.demand.Last.Standing[m.ID])
-		maps.Copy(pods, m.Allotment.Pods)
+		maps.Copy(pods, m.Assignment.Pods)
 		if allPodsFit := r.demand.NeedOf(pods, isUnplaced) == nil; allPodsFit {
 			continue
 		}
@@ -119,7 +119,7 @@ func (r replacer) losesZone(need *podneeds.Need, zone string, p *plan.Plan) bool
 	}
 	plannedZones := sets.New[string]()
 	for _, l := range p.Launches {
-		if o := r.Offering(l.Offering); o != nil && l.Allotment.Pods[need.ID] > 0 {
+		if o := r.Offering(l.Offering); o != nil && l.Assignment.Pods[need.ID] > 0 {
 			plannedZones.Insert(inventory.ZoneIn(&o.Offering, inventory.DomainOf(&o.Offering, l.Domain)))
 		}
 	}
@@ -131,7 +131,7 @@ func (r replacer) losesZone(need *podneeds.Need, zone string, p *plan.Plan) bool
 		if pods, _ := r.demand.PodsOn(m); pods[need.ID] > 0 && m.Up() {
 			currentZones.Insert(zoneOf(m))
 		}
-		if p.Allotments[m.ID].Pods[need.ID] > 0 {
+		if p.Assignments[m.ID].Pods[need.ID] > 0 {
 			plannedZones.Insert(zoneOf(m))
 		}
 	}

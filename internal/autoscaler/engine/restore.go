@@ -32,7 +32,7 @@ func (c *cluster) dropSummary() {
 // restore loads the cluster's state from its record. It halts the cluster if one of the machines already belongs to another cluster.
 func (c *cluster) restore(now time.Time, rec *checkpoint.Record) {
 	c.brakes.recentStarts = rec.Grants
-	c.setbacks.All = rec.Setbacks
+	c.schedulingBackoffs.All = rec.SchedulingBackoffs
 	c.sessions.Former = rec.Former
 	c.reclaims.all = nil
 	c.horizon.returnedAt = now // the history of the demand is not stored, so assume that the demand has just grown
@@ -48,8 +48,8 @@ func (c *cluster) restore(now time.Time, rec *checkpoint.Record) {
 	if c.halted == nil {
 		c.reservations.restore(now, rec.Reservations)
 	}
-	if setbacks, isFlat := checkpoint.FlatSetbacks(rec); isFlat {
-		c.restoreFlat(now, setbacks)
+	if schedulingBackoffs, isFlat := checkpoint.FlatSchedulingBackoffs(rec); isFlat {
+		c.restoreFlat(now, schedulingBackoffs)
 	}
 	if c.NoProvider && c.halted == nil { // only real machines are worth waiting for: see awaitsProvider
 		c.machines.ForgetSimulated(now)
@@ -66,8 +66,8 @@ func (c *cluster) restore(now time.Time, rec *checkpoint.Record) {
 func (c *cluster) restoreMachines(now time.Time, rec *checkpoint.Record) (targets map[string]map[string]int32) {
 	targets = map[string]map[string]int32{}
 	for _, stored := range rec.Machines {
-		if holdsMovedPods(stored.Allotment) {
-			targets[stored.ID] = stored.Allotment.Pods
+		if holdsMovedPods(stored.Assignment) {
+			targets[stored.ID] = stored.Assignment.Pods
 		}
 		owner := c.Owner[stored.ID]
 		if owner != "" && owner != c.ID {
@@ -131,12 +131,12 @@ func (c *cluster) restoreInstructions(now time.Time, records []checkpoint.Reclai
 	}
 }
 
-// restoreFlat finishes restoring a record in the flat form. That form has no setbacks, so the caller passes
-// the result of checkpoint.FlatSetbacks.
-func (c *cluster) restoreFlat(now time.Time, setbacks []plan.Setback) {
-	// The setbacks prevent further launches for pods that have already stayed pending on new nodes.
+// restoreFlat finishes restoring a record in the flat form. That form has no scheduling back-offs, so the caller passes
+// the result of checkpoint.FlatSchedulingBackoffs.
+func (c *cluster) restoreFlat(now time.Time, schedulingBackoffs []plan.SchedulingBackoff) {
+	// The scheduling back-offs prevent further launches for pods that have already stayed pending on new nodes.
 	if c.demand.Known {
-		c.setbacks.Add(now, setbacks)
+		c.schedulingBackoffs.Add(now, schedulingBackoffs)
 	}
 	// Queue the launches again. A state in this form has no queue of provider calls, so a rejected launch would otherwise never be retried.
 	for _, m := range c.machines.Sorted() {

@@ -103,7 +103,7 @@ func (r *retiring) rememberSpreads(now time.Time, previousNeeds []podneeds.Need,
 		}
 		for _, m := range r.machines.Sorted() {
 			isTainted := m.Retiring != nil && !m.Retiring.Untainted
-			if !isTainted || m.Allotment.Pods[need.ID] > 0 {
+			if !isTainted || m.Assignment.Pods[need.ID] > 0 {
 				m.Pauses.Edit().SpreadsUntil = now.Add(spreadTaintDelay)
 			}
 		}

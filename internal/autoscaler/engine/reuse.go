@@ -30,7 +30,7 @@ type reusablePlan struct {
 func (r *reusablePlans) find(offerings []capacity.Offering, in *plan.Cluster) (plan.Plan, bool) {
 	for i := range r.all {
 		known := &r.all[i]
-		if !r.hasCause && known.input.Review.Merge == in.Review.Merge && reflect.DeepEqual(known.input, in) && reflect.DeepEqual(known.offerings, offerings) {
+		if !r.hasCause && known.input.Search.Merge == in.Search.Merge && reflect.DeepEqual(known.input, in) && reflect.DeepEqual(known.offerings, offerings) {
 			return copyOfPlan(&known.plan), true
 		}
 	}
@@ -43,21 +43,21 @@ func (r *reusablePlans) record(offerings []capacity.Offering, in *plan.Cluster, 
 		r.all = nil
 		return
 	}
-	r.all = slices.DeleteFunc(r.all, func(known reusablePlan) bool { return in.Review.Skip || known.input.Review.Merge == in.Review.Merge })
+	r.all = slices.DeleteFunc(r.all, func(known reusablePlan) bool { return in.Search.Skip || known.input.Search.Merge == in.Search.Merge })
 	r.all = append(r.all, reusablePlan{offerings: offerings, input: in, plan: copyOfPlan(p)})
 }
 
 // hasActions reports whether a plan changes any machine, or asks for a further step. Only such a plan can depend on the other clusters of its batch.
 func hasActions(p *plan.Plan) bool {
-	adds := len(p.Launches) + len(p.Claims) + len(p.Wants) + len(p.Setbacks)
+	adds := len(p.Launches) + len(p.Claims) + len(p.Shortfalls) + len(p.SchedulingBackoffs)
 	removes := len(p.Reclaims) + len(p.Cancel) + len(p.Withheld)
-	return adds > 0 || removes > 0 || p.Wasteful || p.SearchContinues
+	return adds > 0 || removes > 0 || p.FoundSavings || p.SearchContinues
 }
 
 // copyOfPlan copies the parts of a plan without actions that are modified while it is carried out.
 func copyOfPlan(p *plan.Plan) plan.Plan {
 	out := *p
-	out.Allotments = maps.Clone(p.Allotments)
+	out.Assignments = maps.Clone(p.Assignments)
 	out.Verdicts = slices.Clone(p.Verdicts)
 	out.Retiring = slices.Clone(p.Retiring)
 	return out

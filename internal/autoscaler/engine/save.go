@@ -11,11 +11,11 @@ import (
 // record returns the cluster's state in the form in which it is stored. The result is a copy, so it can be written while the engine continues.
 func (c *cluster) record() *checkpoint.Record {
 	rec := &checkpoint.Record{
-		Version:  checkpoint.Version,
-		Cluster:  c.ID,
-		Grants:   slices.Clone(c.brakes.recentStarts),
-		Former:   c.sessions.Former,
-		Setbacks: slices.Clone(c.setbacks.All),
+		Version:            checkpoint.Version,
+		Cluster:            c.ID,
+		Grants:             slices.Clone(c.brakes.recentStarts),
+		Former:             c.sessions.Former,
+		SchedulingBackoffs: slices.Clone(c.schedulingBackoffs.All),
 	}
 	c.indexes.SetMachines(rec, c.machines.Sorted())
 	// MovedAt is when a different Kubernetes cluster began to use this cluster ID. It matters only for machines that were requested before that

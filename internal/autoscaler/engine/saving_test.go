@@ -55,7 +55,7 @@ func TestTheSavingChangesOnlyWithItsInstruction(t *testing.T) {
 		published       bool
 	}{{1, 0.5, 0.5, true}, {1, 0.4, 0.5, false}, {2, 0.3, 0.3, true}} {
 		now := epoch.Add(time.Duration(i) * time.Second)
-		s.plan.Reclaims = []plan.ReclaimSet{{Candidates: []string{"a", "b"}, Count: step.count, Saving: step.planned, Cause: capacity.RemovalConsolidated}}
+		s.plan.Reclaims = []plan.ReclaimSet{{Candidates: []string{"a", "b"}, Count: step.count, Savings: step.planned, Cause: capacity.RemovalConsolidated}}
 		published := s.pass(now) != nil
 		if got := s.Feed(now, "east").Reclaims[0].SavingPerHour; got != step.inFeed || published != step.published {
 			t.Errorf("plan %d: the saving is %v, published: %v; want %v, %v", i, got, published, step.inFeed, step.published)

@@ -32,9 +32,9 @@ type clusterShare struct {
 	Given map[string][]plan.Occupied `json:"given,omitempty"`
 	// Claims counts the machines that this cluster wants to preempt from clusters of other replicas.
 	Claims []plan.Occupied `json:"claims,omitempty"`
-	// Wants lists the machines that the cluster would launch if there were enough stock, according to its last plan. Rows with
+	// Shortfalls lists the machines that the cluster would launch if there were enough stock, according to its last plan. Rows with
 	// machine.PriorityNoPods count the idle machines of other clusters that would replace its own.
-	Wants []plan.Want `json:"wants,omitempty"`
+	Shortfalls []plan.Shortfall `json:"wants,omitempty"`
 	// ShortSince is when the cluster began to lack machines for its pods. All replicas use it to break ties between clusters in the same way.
 	ShortSince time.Time `json:"shortSince,omitzero"`
 }

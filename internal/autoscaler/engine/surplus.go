@@ -74,7 +74,7 @@ func (s *surplus) recordSelection(m *machine.Machine) {
 		s.surplusSince[pool] = s.surplusSince[pool][1:]
 		s.delayEnds[pool] = s.delayEnds[pool][1:]
 	}
-	if wasIdle := !m.Allotment.Leaving; wasIdle {
+	if wasIdle := !m.Assignment.Leaving; wasIdle {
 		s.idleRetention.Reclaimed(pool)
 	}
 }
@@ -87,7 +87,7 @@ func (s *surplus) countIdle(set plan.ReclaimSet) (idle int) {
 		if m == nil || m.State != machine.Active {
 			continue
 		}
-		if !m.Allotment.Leaving {
+		if !m.Assignment.Leaving {
 			idle++
 		}
 	}
@@ -211,7 +211,7 @@ func (s *surplus) poolsInBudgetOrder(sets map[inventory.Pool]plan.ReclaimSet) []
 	}
 	pools := inventory.SortedPools(sets)
 	slices.SortStableFunc(pools, func(a, b inventory.Pool) int {
-		return cmp.Or(cmp.Compare(fewestRefusals[a], fewestRefusals[b]), cmp.Compare(sets[b].Saving, sets[a].Saving))
+		return cmp.Or(cmp.Compare(fewestRefusals[a], fewestRefusals[b]), cmp.Compare(sets[b].Savings, sets[a].Savings))
 	})
 	return pools
 }

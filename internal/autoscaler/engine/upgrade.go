@@ -17,12 +17,12 @@ import (
 // leaves out some of these rules. The manager then reports the same pods under a new need ID. If the planner treated them as new pods, it
 // could launch machines for pods that are already running.
 
-// migrateAllotments keeps pods on their planned machines when the form of their need ID changes. previousNeeds comes from the
+// migrateAssignments keeps pods on their planned machines when the form of their need ID changes. previousNeeds comes from the
 // last plan, and currentNeeds from the current roll-up.
 //
 // For each new need, it computes the IDs in the earlier forms. If an old need with such an ID has lost pods, those planned
 // pods are reassigned to the new need. Needs with headroom are left alone.
-func migrateAllotments(previousNeeds, currentNeeds []podneeds.Need, machines *lifecycle.Machines) {
+func migrateAssignments(previousNeeds, currentNeeds []podneeds.Need, machines *lifecycle.Machines) {
 	if len(previousNeeds) == 0 {
 		return
 	}
@@ -128,16 +128,16 @@ func idsWithFewerSpreads(p podneeds.Profile) (ids []string) {
 func movePlannedPods(machines *lifecycle.Machines, oldNeedID, newNeedID string, limit int32) (moved int32) {
 	candidates := slices.Clone(machines.Sorted())
 	for moved < limit && len(candidates) > 0 {
-		candidates = slices.DeleteFunc(candidates, func(m *machine.Machine) bool { return m.Allotment.Pods[oldNeedID] <= 0 })
+		candidates = slices.DeleteFunc(candidates, func(m *machine.Machine) bool { return m.Assignment.Pods[oldNeedID] <= 0 })
 		inThisRound := min(len(candidates), int(limit-moved))
 		for _, m := range candidates[:inThisRound] {
-			pods := maps.Clone(m.Allotment.Pods) // copy the map, because a save in progress may be reading it
+			pods := maps.Clone(m.Assignment.Pods) // copy the map, because a save in progress may be reading it
 			pods[newNeedID]++
 			pods[oldNeedID]--
 			if pods[oldNeedID] == 0 {
 				delete(pods, oldNeedID)
 			}
-			m.Allotment.Pods = pods
+			m.Assignment.Pods = pods
 			machines.ScheduleSave()
 			moved++
 		}

@@ -31,16 +31,16 @@ const (
 // verdicts holds the result of the last plan for each need of a cluster: whether its pods get nodes, and if not, why.
 type verdicts struct {
 	*scope.Scope
-	demand         *rollups.Demand
-	setbacks       *failures.Setbacks
-	unusedLaunches *failures.UnusedLaunchBudget
-	backoffs       failures.Backoffs
-	unhealthyPools failures.UnhealthyPools
-	corrections    *nodetemplate.Corrections
+	demand             *rollups.Demand
+	schedulingBackoffs *failures.SchedulingBackoffs
+	unusedLaunches     *failures.UnusedLaunchBudget
+	backoffs           failures.Backoffs
+	unhealthyPools     failures.UnhealthyPools
+	corrections        *nodetemplate.Corrections
 	// all has the verdict for each need.
 	all []plan.Verdict
-	// wants lists the machines that the cluster would launch if there were enough stock.
-	wants []plan.Want
+	// shortfalls lists the machines that the cluster would launch if there were enough stock.
+	shortfalls []plan.Shortfall
 	// shortSince is when the cluster began to lack machines for its pods. It is zero while the plan has a machine for every pod.
 	shortSince time.Time
 	// preemptionReason tells the user which machines the cluster has given up for other clusters.
@@ -136,7 +136,7 @@ func (v *verdicts) addReasons(now time.Time, all []plan.Verdict) {
 func markUnserved(all []plan.Verdict, launches []plan.Launch) {
 	planned := map[string]map[string]int{} // machines by need and offering
 	for _, launch := range launches {
-		for need := range launch.Allotment.Pods {
+		for need := range launch.Assignment.Pods {
 			if planned[need] == nil {
 				planned[need] = map[string]int{}
 			}
@@ -192,7 +192,7 @@ func (v *verdicts) describeProtection(needID string) string {
 // describeNextTry returns a message that says when launches for a need resume. Launches are paused if the need's pods have stayed pending on
 // new nodes. It returns "" if there is no such pause.
 func (v *verdicts) describeNextTry(now time.Time, need string) string {
-	until := timeutil.Latest(v.setbacks.PausedUntil(need), v.unusedLaunches.PausedUntil(need))
+	until := timeutil.Latest(v.schedulingBackoffs.PausedUntil(need), v.unusedLaunches.PausedUntil(need))
 	until = timeutil.Latest(until, v.unusedLaunches.DelayedUntil(need))
 	if !now.Before(until) {
 		return ""
@@ -213,21 +213,21 @@ func (v *verdicts) expectedOfferings() map[string]*provider.Offering {
 	return byName
 }
 
-// setWants stores which machines the cluster waits for. It returns true if the cluster waits for a new combination of pool and priority.
+// setShortfalls stores which machines the cluster waits for. It returns true if the cluster waits for a new combination of pool and priority.
 //
-// If the cluster stops waiting for a pool that has free machines, setWants schedules a plan for all clusters that lack machines. Those clusters
+// If the cluster stops waiting for a pool that has free machines, setShortfalls schedules a plan for all clusters that lack machines. Those clusters
 // may now use the machines that were set aside for this one.
-func (v *verdicts) setWants(now time.Time, wants []plan.Want) (added bool) {
+func (v *verdicts) setShortfalls(now time.Time, shortfalls []plan.Shortfall) (added bool) {
 	type key struct {
 		pool     inventory.Pool
 		priority int32
 	}
 	previous := map[key]bool{}
-	for _, w := range v.wants {
-		previous[key{pool: poolOfWant(w), priority: w.Priority}] = true
+	for _, shortfall := range v.shortfalls {
+		previous[key{pool: poolOfShortfall(shortfall), priority: shortfall.Priority}] = true
 	}
-	for _, w := range wants {
-		k := key{pool: poolOfWant(w), priority: w.Priority}
+	for _, shortfall := range shortfalls {
+		k := key{pool: poolOfShortfall(shortfall), priority: shortfall.Priority}
 		if !previous[k] {
 			added = true
 		}
@@ -239,7 +239,7 @@ func (v *verdicts) setWants(now time.Time, wants []plan.Want) (added bool) {
 			v.PlanQueue.StockFreed(now.Add(v.Policy.PassDebounce))
 		}
 	}
-	v.wants = wants
+	v.shortfalls = shortfalls
 	return added
 }
 

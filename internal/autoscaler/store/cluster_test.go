@@ -58,9 +58,9 @@ func (c *cluster) addMachine() *machine.Machine {
 	m.Labels = map[string]string{"type": m.Offering, "zone": m.Domain}
 	m.Allocatable = capacity.Resources{"cpu": 16000, "pods": 110}
 	m.SetNodeLabels(map[string]string{"image": fmt.Sprint(c.random.IntN(4)), "os": "linux"})
-	m.Allotment.Pods = map[string]int32{}
+	m.Assignment.Pods = map[string]int32{}
 	for range c.pods {
-		m.Allotment.Pods[c.needs[c.random.IntN(len(c.needs))].GetId()]++
+		m.Assignment.Pods[c.needs[c.random.IntN(len(c.needs))].GetId()]++
 	}
 	c.machines = slices.Insert(c.machines, c.random.IntN(len(c.machines)+1), m)
 	return m
@@ -74,8 +74,8 @@ func (c *cluster) addPod() {
 	c.needs[i] = proto.CloneOf(c.needs[i])
 	c.needs[i].Count++
 	m := c.machines[c.random.IntN(len(c.machines))]
-	m.Allotment.Pods = maps.Clone(m.Allotment.Pods)
-	m.Allotment.Pods[c.needs[i].GetId()]++
+	m.Assignment.Pods = maps.Clone(m.Assignment.Pods)
+	m.Assignment.Pods[c.needs[i].GetId()]++
 }
 
 // change makes a change of a random kind. Some make the cluster small or large.

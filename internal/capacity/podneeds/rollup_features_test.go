@@ -52,14 +52,14 @@ func TestASavingCountsOnNoOlderNodeThatLacksAFeature(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			c := &plan.Cluster{Needs: r.Snapshot().Needs, Standing: r.SurveyAt(time.Time{}).Pods, Consolidate: true}
+			c := &plan.Cluster{Needs: r.Snapshot().Needs, PodsByNode: r.SurveyAt(time.Time{}).Pods, Consolidate: true}
 			c.StaticRoom = r.StaticRoomForSavings(c.Needs, fit.OnStaticNode, twoVolumes)
 			offering := capacity.Offering{Name: "m", Cost: 1, Allocatable: capacity.Resources{corev1.ResourceCPU: 4000}, Domains: []capacity.Domain{{Name: "a"}}}
-			for id, pods := range c.Standing {
+			for id, pods := range c.PodsByNode {
 				c.Machines = append(c.Machines, plan.Machine{ID: id, Offering: "m", Domain: "a", State: plan.MachineActive, Settled: true, Cost: 1,
-					Allocatable: offering.Allocatable, Allotment: plan.Allotment{Pods: pods}, ReclaimRefused: id == "o"})
+					Allocatable: offering.Allocatable, Assignment: plan.Assignment{Pods: pods}, ReclaimRefused: id == "o"})
 			}
-			if moves := plan.Make([]capacity.Offering{offering}, c).Allotments["m"].Leaving; moves != test.moves {
+			if moves := plan.Make([]capacity.Offering{offering}, c).Assignments["m"].Leaving; moves != test.moves {
 				t.Errorf("%s, static %t: the pod moves: %t", test.rule, static, moves)
 			}
 		}

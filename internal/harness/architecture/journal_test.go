@@ -20,9 +20,9 @@ var (
 	// passes are the packages that change a placement.
 	passes = []string{modulePath + "/internal/plan", modulePath + "/internal/plan/packers", modulePath + "/internal/plan/alternatives"}
 	// journaled are the types of the model whose changes Try has to undo.
-	journaled = []string{"Host", "Marks", "Placement", "Tally", "Setbacks"}
+	journaled = []string{"Node", "Marks", "Placement", "NeedState", "Backoffs"}
 	// notJournaled are types that a placement points to, but that are no part of it.
-	notJournaled = []string{"Problem", "Demand", "Pool"}
+	notJournaled = []string{"Problem", "Need", "Pool"}
 )
 
 // The test sees assignments, ++ and --. It does not see a write by a function such as delete, or through a variable that has got a
@@ -43,49 +43,49 @@ func TestPassesChangeAPlacementOnlyThroughTheJournal(t *testing.T) {
 func TestDirectWritesToAPlacementAreFound(t *testing.T) {
 	const source = `package pass
 import "` + planModel + `"
-type alias = model.Host
+type alias = model.Node
 type pass struct{ *model.Placement; count int }
-type other struct{ Pods int; Hosts []*model.Host; host *model.Host }
-func _(p *model.Placement, h *model.Host, d *model.Demand, a *alias, s *pass, o *other) { %s }`
+type other struct{ Pods int; Nodes []*model.Node; node *model.Node }
+func _(p *model.Placement, h *model.Node, d *model.Need, a *alias, s *pass, o *other) { %s }`
 	c := newTypeChecker(t, passes...)
 	for statement, want := range map[string]string{
-		"h.Marks = model.Marks{}":              "Host.Marks",
-		"h.Pods++":                             "Host.Pods",
-		"h.Free[0] -= 1":                       "Host.Free",
-		"h.Loads = nil":                        "Host.Loads",
-		"h.Loads[0].Pods--":                    "Host.Loads",
-		"h.Loads[1:][0].Demand = d":            "Host.Loads",
-		"h.Pool = nil":                         "Host.Node",
-		"h.Fixed = true":                       "Marks.Fixed",
-		"h.Full[0] = d":                        "Marks.Full",
-		"*h = model.Host{}":                    "Host",
-		"_, ((*h).Pods) = 1, 2":                "Host.Pods",
-		"for h.Pods = range int64(2) {}":       "Host.Pods",
-		"func() { a.Pods++ }()":                "Host.Pods",
-		"o.host.Pods++":                        "Host.Pods",
-		"p.Hosts[0] = h":                       "Placement.Hosts",
-		"p.Problem = nil":                      "Placement.Problem",
-		"s.Stock[0]--":                         "Placement.Stock",
-		`p.TallyOf(d).Counts["a"]["b"]++`:      "Tally.Counts",
-		"p.TallyOf(d).Pools = nil":             "Setbacks.Pools",
-		"*p.TallyOf(d).Need = model.Setback{}": "Setbacks.Need",
+		"h.Marks = model.Marks{}":                "Node.Marks",
+		"h.Pods++":                               "Node.Pods",
+		"h.Free[0] -= 1":                         "Node.Free",
+		"h.PodCounts = nil":                      "Node.PodCounts",
+		"h.PodCounts[0].Pods--":                  "Node.PodCounts",
+		"h.PodCounts[1:][0].Need = d":            "Node.PodCounts",
+		"h.Pool = nil":                           "Node.NodeSpec",
+		"h.Leaving = true":                       "Marks.Leaving",
+		"h.FullFor[0] = d":                       "Marks.FullFor",
+		"*h = model.Node{}":                      "Node",
+		"_, ((*h).Pods) = 1, 2":                  "Node.Pods",
+		"for h.Pods = range int64(2) {}":         "Node.Pods",
+		"func() { a.Pods++ }()":                  "Node.Pods",
+		"o.node.Pods++":                          "Node.Pods",
+		"p.Nodes[0] = h":                         "Placement.Nodes",
+		"p.Problem = nil":                        "Placement.Problem",
+		"s.Stock[0]--":                           "Placement.Stock",
+		`p.StateOf(d).Counts["a"]["b"]++`:        "NeedState.Counts",
+		"p.StateOf(d).Pools = nil":               "Backoffs.Pools",
+		"*p.StateOf(d).Search = model.Backoff{}": "Backoffs.Search",
 
-		"p.Effort--":                   "",
-		"s.Budget.Visits = 0":          "",
-		"p.Budget = model.Budget{}":    "",
-		"p.Pools = nil":                "",
-		"p.Problem.Pools[0] = nil":     "",
-		"h.Pool.Index++":               "",
-		"*h.Pool = model.Pool{}":       "",
-		"h.Loads[0].Demand.Index = 1":  "",
-		"h = p.Hosts[0]":               "",
-		"n := h.Pods; n++":             "",
-		"o.Pods++":                     "",
-		"o.Hosts[h.Pods] = h":          "",
-		"s.count++":                    "",
-		"s.Placement = p":              "",
-		"for _, h = range p.Hosts {}":  "",
-		"_ = model.Host{Pods: h.Pods}": "",
+		"p.Effort--":                    "",
+		"s.Budget.Visits = 0":           "",
+		"p.Budget = model.Budget{}":     "",
+		"p.Shortlist = nil":             "",
+		"p.Problem.Shortlist[0] = nil":  "",
+		"h.Pool.Index++":                "",
+		"*h.Pool = model.Pool{}":        "",
+		"h.PodCounts[0].Need.Index = 1": "",
+		"h = p.Nodes[0]":                "",
+		"n := h.Pods; n++":              "",
+		"o.Pods++":                      "",
+		"o.Nodes[h.Pods] = h":           "",
+		"s.count++":                     "",
+		"s.Placement = p":               "",
+		"for _, h = range p.Nodes {}":   "",
+		"_ = model.Node{Pods: h.Pods}":  "",
 	} {
 		t.Run(statement, func(t *testing.T) {
 			checkOneFault(t, c.directWrites(t, "pass", c.parse(t, "pass.go", fmt.Sprintf(source, statement))), want)

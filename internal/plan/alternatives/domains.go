@@ -8,20 +8,20 @@ import (
 
 // The functions in this file let the provider choose the domain of a spot node.
 
-// addDomains adds the domains in which the provider may launch all offerings that the offer has so far. A launch in a failing pool tests that
-// pool, and gets none.
-func (o *Offer) addDomains() {
+// addDomains adds the domains in which the provider may launch all offerings that the options have so far. A launch in a failing pool tests that
+// pool, so it gets no other domains.
+func (o *LaunchOptions) addDomains() {
 	planned := o.pools[0]
 	if !planned.Offering.Spot || planned.Failing {
 		return
 	}
-	for _, sibling := range o.p.Siblings(planned) {
+	for _, sibling := range o.p.PoolsOfOffering(planned) {
 		if slices.Contains(o.domains, sibling.Domain) || o.changesSpreads(sibling) {
 			continue
 		}
 		pools := make([]*model.Pool, len(o.pools))
-		for i, pl := range o.pools {
-			pools[i] = o.siblingIn(pl, sibling.Domain)
+		for i, pool := range o.pools {
+			pools[i] = o.poolInDomain(pool, sibling.Domain)
 		}
 		if !slices.ContainsFunc(pools, o.forbids) && o.reserveLimits(pools) {
 			o.domains = append(o.domains, sibling.Domain)
@@ -29,16 +29,16 @@ func (o *Offer) addDomains() {
 	}
 }
 
-// changesSpreads reports whether a node of the pool would be the first in a zone that then counts for a hard spread. Pods whose volumes are
-// in other zones could have no place any more.
-func (o *Offer) changesSpreads(pl *model.Pool) bool {
-	counts := func(d *model.Demand) bool { return len(d.Spreads) > 0 }
-	return o.p.InZone[pl.Zone] == 0 && slices.ContainsFunc(o.p.Demands, counts)
+// changesSpreads reports whether a node of the pool would be the first one in its zone, while some pods have a hard spread constraint. The zone would
+// then count for the constraint, and pods whose volumes are in other zones could become unschedulable.
+func (o *LaunchOptions) changesSpreads(pool *model.Pool) bool {
+	counts := func(need *model.Need) bool { return len(need.DomainSpreads) > 0 }
+	return o.p.NodesInZone[pool.Zone] == 0 && slices.ContainsFunc(o.p.Needs, counts)
 }
 
-// siblingIn returns the pool of the same offering in a domain, with the labels that were chosen for the host; nil if there is none.
-func (o *Offer) siblingIn(pl *model.Pool, domain string) *model.Pool {
-	for _, sibling := range o.p.Siblings(pl) {
+// poolInDomain returns the pool of the same offering in a domain, with the labels that were chosen for the node; nil if there is none.
+func (o *LaunchOptions) poolInDomain(pool *model.Pool, domain string) *model.Pool {
+	for _, sibling := range o.p.PoolsOfOffering(pool) {
 		if sibling.Domain == domain && sibling.Occupied == nil {
 			return o.pools[0].Choice.Apply(sibling)
 		}
@@ -46,24 +46,24 @@ func (o *Offer) siblingIn(pl *model.Pool, domain string) *model.Pool {
 	return nil
 }
 
-// suits is MayReplace, but a soft spread by host name does not keep the pods in their zone.
-func (o *Offer) suits(pl *model.Pool) bool {
-	if pl.Zone == o.host.Zone || !mayChangeZone(o.host) {
-		return MayReplace(o.p, pl, o.host)
+// suits is like MayReplace, but lets pods that only have a soft spread by host name change their zone.
+func (o *LaunchOptions) suits(pool *model.Pool) bool {
+	if pool.Zone == o.node.Zone || !mayChangeZone(o.node) {
+		return MayReplace(o.p, pool, o.node)
 	}
-	return o.p.Carries(pl.Shape, o.host.DraftIn(pl)) && isNoWorse(o.p, pl, o.host)
+	return o.p.AdmitsAllPodsOf(pool.Shape, o.node.DraftIn(pool)) && isNoWorse(o.p, pool, o.node)
 }
 
-// mayChangeZone reports whether the host is a spot launch whose zone matters to no rule between pods.
-func mayChangeZone(h *model.Host) bool {
-	return h.Added() && h.Spot() && h.Pool.Offering.Interchangeable != "" && !h.Has(dependsOnDomain)
+// mayChangeZone reports whether the node is a spot launch whose zone matters to no rule between pods.
+func mayChangeZone(node *model.Node) bool {
+	return node.IsNew() && node.Spot() && node.Pool.Offering.Interchangeable != "" && !node.HasNeed(dependsOnDomain)
 }
 
-func dependsOnDomain(d *model.Demand) bool {
-	if d.TiedToDomain || d.SpreadRules.Zones || len(d.Unit.Same)+len(d.Joins) > 0 {
+func dependsOnDomain(need *model.Need) bool {
+	if need.TiedToDomain || need.SpreadRules.Zones || len(need.Unit.SameDomain)+len(need.Affinities) > 0 {
 		return true
 	}
-	for _, s := range d.Profile.Spread {
+	for _, s := range need.Profile.Spread {
 		if s.TopologyKey != model.HostnameKey {
 			return true
 		}
@@ -71,18 +71,18 @@ func dependsOnDomain(d *model.Demand) bool {
 	return false
 }
 
-// possiblePools returns the pools in which the host may end up if it is planned in pl. The caller must not modify the result.
-func possiblePools(p *model.Placement, h *model.Host, pl *model.Pool) []*model.Pool {
-	if mayChangeZone(h) {
-		return p.Siblings(pl)
+// possiblePools returns the pools in which the node may end up if it is planned in the pool. The caller must not modify the result.
+func possiblePools(p *model.Placement, node *model.Node, pool *model.Pool) []*model.Pool {
+	if mayChangeZone(node) {
+		return p.PoolsOfOffering(pool)
 	}
-	return p.AllPools[pl.Index : pl.Index+1]
+	return p.AllPools[pool.Index : pool.Index+1]
 }
 
 // OtherDomains returns the domains besides the planned one that have stock of one of the offerings, sorted.
-func (o *Offer) OtherDomains() (names []string) {
+func (o *LaunchOptions) OtherDomains() (names []string) {
 	for _, domain := range o.domains[1:] {
-		if slices.ContainsFunc(o.pools, func(pl *model.Pool) bool { return o.inStock(o.siblingIn(pl, domain)) }) {
+		if slices.ContainsFunc(o.pools, func(pool *model.Pool) bool { return o.inStock(o.poolInDomain(pool, domain)) }) {
 			names = append(names, domain)
 		}
 	}

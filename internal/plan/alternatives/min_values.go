@@ -7,26 +7,28 @@ import (
 	"github.com/drover-sh/drover/internal/plan/model"
 )
 
-// addMinValues adds the cheapest alternatives with further values of the labels in MinValues. Dear and crowded pools come later, and
-// more specialized ones last.
-func (o *Offer) addMinValues() {
+// addMinValues adds the cheapest alternatives that have further values of the labels in MinValues. It takes expensive and crowded pools only if the
+// others do not suffice, and more specialized pools last.
+func (o *LaunchOptions) addMinValues() {
 	least := o.pools[0].Offering.MinValues
 	passes := []func(*model.Pool) bool{
-		func(pl *model.Pool) bool { return !o.moreSpecialized(pl) && !o.dear(pl) && !o.crowded(pl) },
-		func(pl *model.Pool) bool { return !o.moreSpecialized(pl) },
+		func(pool *model.Pool) bool {
+			return !o.moreSpecialized(pool) && !o.tooExpensive(pool) && !o.crowded(pool)
+		},
+		func(pool *model.Pool) bool { return !o.moreSpecialized(pool) },
 		o.moreSpecialized,
 	}
 	for _, key := range mathutil.SortedKeys(least) {
 		values := o.values(key)
 		for _, takes := range passes {
-			for _, pl := range o.rest {
+			for _, pool := range o.unexamined {
 				if len(values) >= int(least[key]) || len(o.pools) == maxOffered {
 					break
 				}
-				if !o.needed.Within(pl.Shape.Capacity) || !takes(pl) {
+				if !o.requiredRoom.Within(pool.Shape.Capacity) || !takes(pool) {
 					continue
 				}
-				if v, has := pl.Label(key); has && !values[v] && o.add(pl) {
+				if v, has := pool.Label(key); has && !values[v] && o.add(pool) {
 					values[v] = true
 				}
 			}
@@ -34,18 +36,18 @@ func (o *Offer) addMinValues() {
 	}
 }
 
-func (o *Offer) values(key string) map[string]bool {
+func (o *LaunchOptions) values(key string) map[string]bool {
 	values := map[string]bool{}
-	for _, pl := range o.pools {
-		if v, has := pl.Label(key); has {
+	for _, pool := range o.pools {
+		if v, has := pool.Label(key); has {
 			values[v] = true
 		}
 	}
 	return values
 }
 
-// Lacking returns the first label with fewer values than MinValues asks for; empty if there is none.
-func (o *Offer) Lacking() string {
+// UnmetMinValuesKey returns the first label with fewer values than MinValues asks for; empty if there is none.
+func (o *LaunchOptions) UnmetMinValuesKey() string {
 	least := o.pools[0].Offering.MinValues
 	for _, key := range mathutil.SortedKeys(least) {
 		if len(o.values(key)) < int(least[key]) {
@@ -55,108 +57,112 @@ func (o *Offer) Lacking() string {
 	return ""
 }
 
-func meetsMinValues(p *model.Placement, pl *model.Pool, h *model.Host) bool {
-	return len(pl.Offering.MinValues) == 0 || priceWithMinValues(p, pl, h) < mathutil.MaxCost
+func meetsMinValues(p *model.Placement, pool *model.Pool, node *model.Node) bool {
+	return len(pool.Offering.MinValues) == 0 || priceWithMinValues(p, pool, node) < mathutil.MaxCost
 }
 
-// priceWithMinValues returns what a node of the pool for the pods of h may cost because of MinValues; MaxCost if that is not met.
-// A provider may choose any spot alternative, but takes the cheapest of others.
-func priceWithMinValues(p *model.Placement, pl *model.Pool, h *model.Host) float64 {
-	if len(pl.Offering.MinValues) == 0 {
-		return pl.Price
+// priceWithMinValues returns how much a node of the pool may cost for the node's pods, with the alternatives that MinValues requires. It returns
+// MaxCost if MinValues cannot be met. A provider may choose any spot alternative, but launches the cheapest on-demand one.
+func priceWithMinValues(p *model.Placement, pool *model.Pool, node *model.Node) float64 {
+	if len(pool.Offering.MinValues) == 0 {
+		return pool.Price
 	}
-	o := newOffer(p, pl, h, slices.Clone(p.Left), nil)
-	if o.Lacking() != "" {
+	o := newLaunchOptions(p, pool, node, slices.Clone(p.LimitsLeft), nil)
+	if o.UnmetMinValuesKey() != "" {
 		return mathutil.MaxCost
 	}
-	if dearest := slices.MaxFunc(o.pools, model.CheapestFirst); pl.Offering.Spot && o.dear(dearest) {
-		return dearest.Price
+	if mostExpensive := slices.MaxFunc(o.pools, model.CheapestFirst); pool.Offering.Spot && o.tooExpensive(mostExpensive) {
+		return mostExpensive.Price
 	}
-	return pl.Price
+	return pool.Price
 }
 
 // MinValuesCost returns how much more than planned the new nodes of a consolidation may cost. If the provider's choice saved nothing, the
 // same consolidation would start again.
-func MinValuesCost(p *model.Placement, hosts ...*model.Host) (more float64) {
-	for _, h := range hosts {
-		more += priceWithMinValues(p, h.Pool, h) - h.Pool.Price
+func MinValuesCost(p *model.Placement, nodes ...*model.Node) (more float64) {
+	for _, node := range nodes {
+		more += priceWithMinValues(p, node.Pool, node) - node.Pool.Price
 	}
 	return more
 }
 
-// MeetMinValues replaces added nodes with too few alternatives by nodes in another domain, or by smaller ones. If that does not help, a node
+// MeetMinValues replaces new nodes with too few alternatives by nodes in another domain, or by smaller ones. If that does not help, a node
 // stays as it is. It reports whether it has replaced any.
 func MeetMinValues(p *model.Placement) (changed bool) {
-	for _, h := range p.AddedHosts() {
-		if h.Claimed() || meetsMinValues(p, h.Pool, h) {
+	for _, node := range p.NewNodes() {
+		if node.Preempts() || meetsMinValues(p, node.Pool, node) {
 			continue
 		}
 		pack := func() bool {
-			found := addWithMinValues(p, h, p.Empty(h))
+			found := addWithMinValues(p, node, p.RemoveAllPods(node))
 			p.DropEmpty()
 			return found
 		}
-		if p.Improve(model.Revision{Removes: []*model.Host{h}, Pack: pack, Guards: []model.Guard{p.KeepsRulesBetweenPods()}}) {
+		if p.TryProposal(model.Proposal{Removes: []*model.Node{node}, Pack: pack, Guards: []model.Guard{p.KeepsRulesBetweenPods()}}) {
 			changed = true
 		}
 	}
 	return changed
 }
 
-// addWithMinValues adds a node like old that meets MinValues for the loads, or else such nodes for each half of them.
-func addWithMinValues(p *model.Placement, old *model.Host, loads []model.Load) bool {
-	draft := model.NewHost(old.Pool)
-	for _, l := range loads {
-		draft.Put(l.Demand, l.Pods)
+// addWithMinValues adds a node for the pods that is similar to old and meets MinValues. If there is none, it tries the same for each half of the
+// pods. It reports whether all pods have got a node.
+func addWithMinValues(p *model.Placement, old *model.Node, counts []model.PodCount) bool {
+	draft := model.NewDraft(old.Pool)
+	for _, count := range counts {
+		draft.Put(count.Need, count.Pods)
 	}
 	p.Visits -= len(p.AllPools)
 	if p.Visits <= 0 {
 		return false
 	}
 	var best *model.Pool
-	needed := draft.Needed()
+	needed := draft.RequiredRoom()
 	for _, d := range old.Pool.Offering.Domains {
-		for _, pl := range p.Relatives(p.Offered(model.PoolName{OfferingName: old.Pool.OfferingName, Domain: d.Name})) {
-			if pl.Avoided || pl.Tier != old.Tier {
+		for _, pool := range p.InterchangeablePools(p.PoolByName(model.PoolName{OfferingName: old.Pool.OfferingName, Domain: d.Name})) {
+			if pool.Avoided || pool.Tier != old.Tier {
 				continue
 			}
-			if pl.Price > (1+alternativePremium)*old.Pool.Price || (best != nil && model.CheapestFirst(pl, best) > 0) {
+			if pool.Price > (1+alternativePremium)*old.Pool.Price || (best != nil && model.CheapestFirst(pool, best) > 0) {
 				break
 			}
-			if !needed.Within(pl.Shape.Capacity) {
+			if !needed.Within(pool.Shape.Capacity) {
 				continue
 			}
-			pl = old.Pool.Choice.Apply(pl)
-			if p.Launchable(pl) > 0 && MayReplace(p, pl, draft) {
-				if meetsMinValues(p, pl, draft) {
-					best = pl
+			pool = old.Pool.Choice.Apply(pool)
+			if p.LaunchableNodes(pool) > 0 && MayReplace(p, pool, draft) {
+				if meetsMinValues(p, pool, draft) {
+					best = pool
 				}
-				break // its relatives have the same alternatives
+				break // the other interchangeable pools have the same alternatives
 			}
 		}
 	}
 	if best != nil {
-		p.PlaceLoads(p.Add(best), loads)
+		p.PlacePodCounts(p.AddNode(best), counts)
 		return true
 	}
-	if draft.Pods < 2 || draft.Has(func(d *model.Demand) bool { return d.Unit.SameHost || (d.TiedToHost && len(d.Joins) > 0) }) {
+	mustShareNode := func(need *model.Need) bool {
+		return need.Unit.SameNode || (need.TiedToNode && len(need.Affinities) > 0)
+	}
+	if draft.Pods < 2 || draft.HasNeed(mustShareNode) {
 		return false
 	}
-	first, second := halve(loads)
+	first, second := halve(counts)
 	return addWithMinValues(p, old, first) && addWithMinValues(p, old, second)
 }
 
-// halve divides each load. The halves take turns in getting an odd pod.
-func halve(loads []model.Load) (first, second []model.Load) {
+// halve splits each pod count in two. Odd pods go to the two halves in turn.
+func halve(counts []model.PodCount) (first, second []model.PodCount) {
 	odd := int32(0)
-	for _, l := range loads {
-		n := (l.Pods + odd) / 2
-		odd = (l.Pods + odd) % 2
+	for _, count := range counts {
+		n := (count.Pods + odd) / 2
+		odd = (count.Pods + odd) % 2
 		if n > 0 {
-			first = append(first, model.Load{Demand: l.Demand, Pods: n})
+			first = append(first, model.PodCount{Need: count.Need, Pods: n})
 		}
-		if n < l.Pods {
-			second = append(second, model.Load{Demand: l.Demand, Pods: l.Pods - n})
+		if n < count.Pods {
+			second = append(second, model.PodCount{Need: count.Need, Pods: count.Pods - n})
 		}
 	}
 	return first, second

@@ -10,121 +10,126 @@ import (
 
 // The functions in this file bound what the provider's choice may cost.
 
-// priceLimit returns the most that the provider's choice may cost. The node of a saving has to keep that saving. Another spot node should not
-// cost more than a node on demand that its NodePool has for the pods.
-func (o *Offer) priceLimit() float64 {
+// priceLimit returns the most that the provider's choice may cost. A node that a consolidation launches has to stay cheap enough to keep the savings.
+// Any other spot node should not cost more than an on-demand node of its NodePool for the same pods.
+func (o *LaunchOptions) priceLimit() float64 {
 	planned := o.pools[0]
 	limit := withPremium(planned.Price)
 	switch {
-	case planned.Offering.Spot && o.host.MaxPrice > 0:
-		limit = o.host.MaxPrice
+	case planned.Offering.Spot && o.node.MaxPrice > 0:
+		limit = o.node.MaxPrice
 	case planned.Offering.Spot:
-		limit = max(limit, o.priceOnDemand())
-	case o.host.MaxPrice > 0:
-		limit = min(limit, o.host.MaxPrice)
+		limit = max(limit, o.priceOnNeed())
+	case o.node.MaxPrice > 0:
+		limit = min(limit, o.node.MaxPrice)
 	}
 	return max(limit, planned.Price)
 }
 
-// priceOnDemand returns the lowest price of a node for the pods that is not spot, in the planned tier and NodePool; MaxCost if there is none.
+// priceOnNeed returns the lowest price of a node for the pods that is not spot, in the planned tier and NodePool; MaxCost if there is none.
 // Offerings without a NodePool count as one.
-func (o *Offer) priceOnDemand() float64 {
+func (o *LaunchOptions) priceOnNeed() float64 {
 	least := float64(mathutil.MaxCost)
 	planned := o.pools[0]
 	nodePool := nodelabels.NodePoolOf(planned.Offering.Labels)
-	for _, pl := range o.p.AllPools {
-		if pl.Price >= least || pl.Offering.Spot || pl.Tier != o.host.Tier || pl.Occupied != nil || pl.Failing {
+	for _, pool := range o.p.AllPools {
+		if pool.Price >= least || pool.Offering.Spot || pool.Tier != o.node.Tier || pool.Occupied != nil || pool.Failing {
 			continue
 		}
-		if !o.needed.Within(pl.Shape.Capacity) || nodelabels.NodePoolOf(pl.Offering.Labels) != nodePool {
+		if !o.requiredRoom.Within(pool.Shape.Capacity) || nodelabels.NodePoolOf(pool.Offering.Labels) != nodePool {
 			continue
 		}
-		pl = planned.Choice.Apply(pl)
-		if o.p.Launchable(pl) > 0 && o.suits(pl) {
-			least = pl.Price
+		pool = planned.Choice.Apply(pool)
+		if o.p.LaunchableNodes(pool) > 0 && o.suits(pool) {
+			least = pool.Price
 		}
 	}
 	return least
 }
 
-// KeepsSaving guards a saving that empties some of the hosts, and sets MaxPrice of the nodes that it launches. Whatever the provider chooses,
-// these then cost less than the nodes that they replace, so savings do not repeat.
+// KeepsSavings returns the guard for a consolidation that empties some of the nodes. The guard sets MaxPrice of the new nodes, so that they cost less
+// than the nodes that they replace, whatever the provider chooses. Otherwise the same consolidation could repeat.
 //
-// Unless the saving merges nodes into fewer ones, it replaces a spot node only if each spot launch can offer minSpotOffered offerings within
-// that price, as Karpenter does. With fewer, the pods would move to the cheapest pools, which the cloud has avoided at the first launch.
-func KeepsSaving(p *model.Placement, hosts ...*model.Host) model.Guard {
+// Like Karpenter, it lets a spot node replace a spot node only if the launch has minSpotOffered offerings within that price. With fewer, the pods
+// would move to the cheapest pools, which the cloud avoided at the first launch. The rule does not apply if the consolidation reduces the number of
+// nodes.
+func KeepsSavings(p *model.Placement, nodes ...*model.Node) model.Guard {
 	return func(result model.Outcome) bool {
-		launched := result.Launched()
-		if !slices.ContainsFunc(launched, func(h *model.Host) bool { return h.Pool.Offering.Interchangeable != "" }) {
+		launched := result.LaunchedNodes()
+		hasAlternatives := func(node *model.Node) bool { return node.Pool.Offering.Interchangeable != "" }
+		if !slices.ContainsFunc(launched, hasAlternatives) {
 			return true
 		}
-		replaced := slices.DeleteFunc(slices.Clone(hosts), func(h *model.Host) bool { return h.Pods > 0 })
-		if !slices.ContainsFunc(replaced, func(h *model.Host) bool { return !h.Added() || h.MaxPrice > 0 }) {
-			return true // these launches are for pending pods
+		replaced := slices.DeleteFunc(slices.Clone(nodes), func(node *model.Node) bool { return node.Pods > 0 })
+		isForRunningPods := func(node *model.Node) bool { return !node.IsNew() || node.MaxPrice > 0 }
+		if !slices.ContainsFunc(replaced, isForRunningPods) {
+			return true
 		}
 		merges := len(launched) < len(replaced)
-		saved := leastSaved
+		saved := minSavings
 		if merges {
-			saved = leastSavedByMerge
+			saved = minMergeSavings
 		}
-		factor := (highestPrice(p, replaced) - highestPrice(p, result.Reused())) / plannedPrice(launched) * (1 - saved)
-		for _, h := range launched {
-			model.Assign(p, &h.MaxPrice, max(1, factor)*h.Pool.Price)
+		freedPrice := highestPrice(p, replaced) - highestPrice(p, result.ReusedNodes())
+		factor := freedPrice / plannedPrice(launched) * (1 - saved)
+		for _, node := range launched {
+			model.Assign(p, &node.MaxPrice, max(1, factor)*node.Pool.Price)
 		}
 		if merges {
 			return true
 		}
-		return !slices.ContainsFunc(launched, func(h *model.Host) bool { return offersTooFew(p, h, replaced...) })
+		return !slices.ContainsFunc(launched, func(node *model.Node) bool { return offersTooFew(p, node, replaced...) })
 	}
 }
 
-// MayExchange reports whether the rule of KeepsSaving allows one node of the pool in place of a machine.
-func MayExchange(p *model.Placement, machine *model.Host, pl *model.Pool) bool {
-	if pl.Offering.Interchangeable == "" {
+// MayReplaceMachine reports whether the rule of KeepsSavings allows one node of the pool in place of a machine.
+func MayReplaceMachine(p *model.Placement, machine *model.Node, pool *model.Pool) bool {
+	if pool.Offering.Interchangeable == "" {
 		return true
 	}
-	maxPrice := highestPrice(p, []*model.Host{machine}) * (1 - leastSaved)
-	return !offersTooFew(p, machine.DraftOfReplacement(pl, maxPrice), machine)
+	maxPrice := highestPrice(p, []*model.Node{machine}) * (1 - minSavings)
+	return !offersTooFew(p, machine.DraftOfReplacement(pool, maxPrice), machine)
 }
 
 // offersTooFew reports whether a spot node replaces spot nodes although too few offerings are within its MaxPrice.
-func offersTooFew(p *model.Placement, h *model.Host, replaced ...*model.Host) bool {
-	if !h.Spot() || !slices.ContainsFunc(replaced, (*model.Host).Spot) || offersEnough(p, h, h.MaxPrice) {
+func offersTooFew(p *model.Placement, node *model.Node, replaced ...*model.Node) bool {
+	if !node.Spot() || !slices.ContainsFunc(replaced, (*model.Node).Spot) || offersEnough(p, node, node.MaxPrice) {
 		return false
 	}
-	always := slices.ContainsFunc(replaced, func(old *model.Host) bool { return old.Spot() && old.Pool.Offering.NeedsCheaperTypes })
-	return always || offersEnough(p, h, 0)
+	always := slices.ContainsFunc(replaced, func(old *model.Node) bool { return old.Spot() && old.Pool.Offering.NeedsCheaperTypes })
+	return always || offersEnough(p, node, 0)
 }
 
-// leastSaved is the part of the price that a saving keeps with the dearest alternative. It only excludes equal prices.
-const leastSaved = 1e-6
+// minSavings is the fraction of the price that a consolidation has to save with the most expensive alternative. It only excludes equal prices.
+const minSavings = 1e-6
 
-// leastSavedByMerge is the same for a merge. It need not have minSpotOffered cheaper offerings, so the dearest one has to be worth the evictions.
-const leastSavedByMerge = 0.1
+// minMergeSavings is that fraction for a merge. A merge does not need minSpotOffered cheaper offerings, so even the most expensive alternative has to
+// justify the evictions.
+const minMergeSavings = 0.1
 
-// highestPrice returns the sum of what the hosts cost, or may cost if a saving launches them.
-func highestPrice(p *model.Placement, hosts []*model.Host) (sum float64) {
-	for _, h := range hosts {
-		if h.Added() {
-			sum += max(h.MaxPrice, h.Pool.Price)
+// highestPrice returns the total price of the nodes. A node that a consolidation launches counts with its MaxPrice.
+func highestPrice(p *model.Placement, nodes []*model.Node) (sum float64) {
+	for _, node := range nodes {
+		if node.IsNew() {
+			sum += max(node.MaxPrice, node.Pool.Price)
 		} else {
-			sum += h.Cost - p.NodePrice
+			sum += node.Cost - p.NodePrice
 		}
 	}
 	return sum
 }
 
-func plannedPrice(added []*model.Host) (sum float64) {
-	for _, h := range added {
-		sum += h.Pool.Price
+func plannedPrice(added []*model.Node) (sum float64) {
+	for _, node := range added {
+		sum += node.Pool.Price
 	}
 	return sum
 }
 
-// offersEnough reports whether the launch of a saving's node would have minSpotOffered offerings with this value of MaxPrice.
-func offersEnough(p *model.Placement, h *model.Host, maxPrice float64) bool {
-	draft := h.DraftOfReplacement(h.Pool, maxPrice)
-	o := newOffer(p, h.Pool, draft, slices.Clone(p.Left), nil)
-	complete([]*Offer{o})
+// offersEnough reports whether a consolidation's launch of the node would have minSpotOffered offerings within maxPrice.
+func offersEnough(p *model.Placement, node *model.Node, maxPrice float64) bool {
+	draft := node.DraftOfReplacement(node.Pool, maxPrice)
+	o := newLaunchOptions(p, node.Pool, draft, slices.Clone(p.LimitsLeft), nil)
+	complete([]*LaunchOptions{o})
 	return len(o.pools) >= minSpotOffered
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/drover-sh/drover/capacity"
 )
 
-// The planner's time and memory grow with the number of resources. Limits beyond maxLimits are left out, which makes the amounts too large.
-// Claims that would need more than maxResources get no nodes.
+// The planner's time and memory grow with the number of resources, so both are bounded. Limits beyond maxLimits are ignored, so that nodes seem to
+// hold more claims than they do. Claims that would need more than maxResources get no nodes.
 const maxLimits, maxResources = 32, 96
 
 // addResources sets the requests of the units and the resources of the nodes.
@@ -49,11 +49,11 @@ func (t *table) addResources() {
 type column struct {
 	// uses are by unit.
 	uses map[int]int64
-	// amounts has the nodes for which it stands for a limit.
+	// amounts has the capacity of the limit that the column represents on each node.
 	amounts map[*node]int64
 }
 
-// amountOn returns what a node has. Without a limit, it is enough for all units at once.
+// amountOn returns how much of the resource a node has. If the node has no such limit, that is enough for all of its units at once.
 func (c *column) amountOn(n *node) int64 {
 	if amount, limited := c.amounts[n]; limited {
 		return amount
@@ -88,7 +88,8 @@ func (t *table) columnsOfLimits() (columns []*column) {
 	return columns
 }
 
-// takes reports whether the column can stand for a limit of a further node, too. They may differ only in units that one side has no room for.
+// takes reports whether the column can also represent a limit of a further node. The uses of a unit may differ only if either this node or all the
+// column's nodes have none of that unit.
 func (c *column) takes(n *node, l limit) bool {
 	if _, taken := c.amounts[n]; taken {
 		return false

@@ -13,15 +13,15 @@ import (
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
 )
 
-// unit is the claims of a pod, or one of an extended resource.
+// unit is what a supply counts: all claims of one pod, or one device of an extended resource.
 type unit struct {
 	// name is its key in a supply.
 	name string
 	// claims is nil for a resource.
 	claims *podneeds.DeviceClaims
-	// counts is what it takes of a node whose supply does not have it.
+	// counts are the resources that the unit takes on a node whose supply does not list it.
 	counts capacity.Resources
-	// shared: another pod on the node gets the devices. So the unit takes nothing, but needs a node that serves the claims.
+	// shared is true if another pod on the node gets the devices. The unit then takes nothing, but needs a node that can serve the claims.
 	shared bool
 }
 
@@ -191,7 +191,7 @@ func (t *table) newNode(supply *fleetpb.DeviceSupply, allocatable capacity.Resou
 	return n
 }
 
-// addLimit adds a limit, unless it applies to no claims and at most one resource. It is reduced to the smallest whole numbers.
+// addLimit adds a limit, reduced to the smallest whole numbers. It skips a limit that applies to no claims and to at most one resource.
 func (n *node) addLimit(t *table, amount int64, uses []int64) {
 	var users int
 	var claimed bool

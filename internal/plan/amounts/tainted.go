@@ -10,8 +10,8 @@ import (
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
 )
 
-// OfNewNode returns what DeviceTaintRules leave of the supply of a new node, which is nil if its devices are unknown. taintedClaims is
-// that field of the roll-up.
+// OfNewNode returns the supply of a new node without the devices that DeviceTaintRules taint. supply is nil if the node's devices are unknown.
+// taintedClaims is the field of the roll-up.
 func OfNewNode(supply *fleetpb.DeviceSupply, taintedClaims []string) *fleetpb.DeviceSupply {
 	tainted := supply.GetTaintedNewNode()
 	if tainted == nil && len(taintedClaims) == 0 {

@@ -17,46 +17,46 @@ type Result struct {
 
 // Remember returns the memory of the plan for the selection.
 func (s *Selection) Remember(p *model.Placement, result Result) *Memory {
-	next := &Memory{setting: settingOf(p.Problem, s.in.Daemons), slots: map[string]slot{}, machines: make([]*record, len(p.Machines)),
+	next := &Memory{environment: environmentOf(p.Problem, s.in.Daemons), slots: map[string]slot{}, machines: make([]*record, len(p.Machines)),
 		taints: result.Taints}
 	if !s.Complete() {
 		next.slots = maps.Clone(s.last.slots)
 		next.needs = slices.Clone(s.needs)
 	}
-	slots := next.addDemands(p, s)
-	for _, h := range p.AddedHosts() {
-		for _, l := range h.Loads {
-			next.needs[slots[l.Demand.Index]] = need{}
+	slots := next.addNeeds(p, s)
+	for _, node := range p.NewNodes() {
+		for _, count := range node.PodCounts {
+			next.needs[slots[count.Need.Index]] = needRecord{}
 		}
 	}
-	for _, h := range p.Hosts[:len(p.Machines)] {
-		m := h.Machine
-		if s.same[m.Index] && h.Resting.Pods > 0 && len(m.Planned)+len(m.RunningDemands)+len(h.Loads) == 0 {
+	for _, node := range p.Nodes[:len(p.Machines)] {
+		m := node.Machine
+		if s.same[m.Index] && node.Unchanged.Pods > 0 && len(m.Planned)+len(m.RunningToPlan)+len(node.PodCounts) == 0 {
 			next.machines[m.Index] = s.records[m.Index]
 			continue
 		}
-		r := &record{Machine: s.in.Machines[m.Index], loads: s.restingLoads(m.Index)}
-		r.Stays = h.Active() && !h.Leaving
+		r := &record{Machine: s.in.Machines[m.Index], podCounts: s.unchangedPodCounts(m.Index)}
+		r.Stays = node.Active() && !node.Leaving
 		r.Planned = result.Planned(m.ID)
-		next.addLoads(r, h, slots)
+		next.addPodCounts(r, node, slots)
 		next.machines[m.Index] = r
 	}
 	return next
 }
 
-// addDemands lets each demand rest that has as many places as running pods. It returns their slots, by Demand.Index.
-func (m *Memory) addDemands(p *model.Placement, s *Selection) []slot {
-	slots := make([]slot, len(p.Demands))
+// addNeeds records each need as unchanged if all of its pods run and have a place. It returns the slots of all needs, by Need.Index.
+func (m *Memory) addNeeds(p *model.Placement, s *Selection) []slot {
+	slots := make([]slot, len(p.Needs))
 	for i := range slices.Backward(s.in.Needs) {
 		n := &s.in.Needs[i]
-		d := p.ByID[n.ID]
-		if d == nil {
+		need := p.ByID[n.ID]
+		if need == nil {
 			continue
 		}
 		at := m.slotOf(n.ID)
-		slots[d.Index] = at
-		if d.Pending+d.Headroom == 0 && p.Missing(d) == 0 {
-			m.needs[at] = need{Need: n, footprint: new(d.Footprint), ruled: d.HasRules()}
+		slots[need.Index] = at
+		if need.Pending+need.Headroom == 0 && p.Unplaced(need) == 0 {
+			m.needs[at] = needRecord{Need: n, footprint: new(need.Footprint), hasRules: need.AffectedByRules()}
 		}
 	}
 	return slots
@@ -68,41 +68,41 @@ func (m *Memory) slotOf(id string) slot {
 	if !known {
 		at = slot(len(m.needs))
 		m.slots[id] = at
-		m.needs = append(m.needs, need{})
+		m.needs = append(m.needs, needRecord{})
 	}
 	return at
 }
 
-func (s *Selection) restingLoads(machine int) []load {
+func (s *Selection) unchangedPodCounts(machine int) []podCount {
 	last := s.records[machine]
 	if last == nil {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(last.loads), func(l load) bool { return s.needs[l.slot].Need == nil })
+	return slices.DeleteFunc(slices.Clone(last.podCounts), func(l podCount) bool { return s.needs[l.slot].Need == nil })
 }
 
-// addLoads adds the demands of a host to its record. Those whose pods do not run as planned, or may not stay, do not rest.
-func (m *Memory) addLoads(r *record, h *model.Host, slots []slot) {
-	running := h.Machine.RunningDemands
+// addPodCounts adds the pods of a node to its record. It records a need as changed if its pods there do not run as planned, or have to leave.
+func (m *Memory) addPodCounts(r *record, node *model.Node, slots []slot) {
+	running := node.Machine.RunningToPlan
 	unplanned := len(running)
 	if _, fixed := running[""]; fixed {
 		unplanned--
 	}
-	asSurveyed := h.MatchesSurvey()
-	r.loads = slices.Grow(r.loads, len(h.Loads))
-	for _, l := range h.Loads {
-		at := slots[l.Demand.Index]
-		r.loads = append(r.loads, load{slot: at, pods: l.Pods})
-		pods := l.Pods
+	runsAsPlanned := node.RunsAsPlanned()
+	r.podCounts = slices.Grow(r.podCounts, len(node.PodCounts))
+	for _, count := range node.PodCounts {
+		at := slots[count.Need.Index]
+		r.podCounts = append(r.podCounts, podCount{slot: at, pods: count.Pods})
+		pods := count.Pods
 		runs := true
-		if !asSurveyed {
-			pods, runs = running[l.Demand.ID]
+		if !runsAsPlanned {
+			pods, runs = running[count.Need.ID]
 		}
 		if runs {
 			unplanned--
 		}
-		if !r.Stays || (r.Surveyed && pods != l.Pods) {
-			m.needs[at] = need{}
+		if !r.Stays || (r.RunningKnown && pods != count.Pods) {
+			m.needs[at] = needRecord{}
 		}
 	}
 	if unplanned == 0 {
@@ -111,8 +111,8 @@ func (m *Memory) addLoads(r *record, h *model.Host, slots []slot) {
 	for _, id := range slices.Sorted(maps.Keys(running)) {
 		if id != "" && r.Planned[id] == 0 {
 			at := m.slotOf(id)
-			r.loads = append(r.loads, load{slot: at})
-			m.needs[at] = need{}
+			r.podCounts = append(r.podCounts, podCount{slot: at})
+			m.needs[at] = needRecord{}
 		}
 	}
 }

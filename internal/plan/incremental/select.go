@@ -17,16 +17,16 @@ type Input struct {
 	Needs    []podneeds.Need
 	Daemons  []podneeds.Daemon
 	Machines []Machine
-	// Named are the IDs of needs that have to be planned in any case.
-	Named []string
+	// AlwaysPlanned are the IDs of needs that have to be planned even if they are unchanged.
+	AlwaysPlanned []string
 }
 
-// Selection divides the needs of an input into those that rest, and those that are planned.
+// Selection divides the needs of an input into those that are unchanged, and those that have to be planned.
 type Selection struct {
 	in   Input
 	last *Memory
 	// needs is Memory.needs for the input.
-	needs []need
+	needs []needRecord
 	// records has the last record of each machine of the input; nil if it has none. same is set if nothing about it has changed.
 	records []*record
 	same    []bool
@@ -36,21 +36,21 @@ type Selection struct {
 
 // Select compares an input with the last plan.
 func (m *Memory) Select(in Input) *Selection {
-	s := &Selection{in: in, last: m, needs: make([]need, len(m.needs)), records: make([]*record, len(in.Machines)), same: make([]bool, len(in.Machines)),
+	s := &Selection{in: in, last: m, needs: make([]needRecord, len(m.needs)), records: make([]*record, len(in.Machines)), same: make([]bool, len(in.Machines)),
 		taints: make([]Taint, len(in.Machines))}
 	if len(m.needs) == 0 {
 		return s
 	}
 	s.compareNeeds()
 	s.compareMachines()
-	for _, id := range in.Named {
-		s.wake(id)
+	for _, id := range in.AlwaysPlanned {
+		s.markChanged(id)
 	}
-	s.wakeRelated()
+	s.markRelated()
 	return s
 }
 
-// compareNeeds lets the needs rest that have rested and are unchanged.
+// compareNeeds selects the needs that were unchanged after the last plan, and are still equal.
 func (s *Selection) compareNeeds() {
 	for i := range slices.Backward(s.in.Needs) { // of two needs with one ID, the first counts
 		n := &s.in.Needs[i]
@@ -58,14 +58,14 @@ func (s *Selection) compareNeeds() {
 		if !known {
 			continue
 		}
-		s.needs[at] = need{}
+		s.needs[at] = needRecord{}
 		if last := s.last.needs[at]; last.Need == n || (last.Need != nil && reflect.DeepEqual(last.Need, n)) {
-			s.needs[at] = need{Need: n, footprint: last.footprint, ruled: last.ruled}
+			s.needs[at] = needRecord{Need: n, footprint: last.footprint, hasRules: last.hasRules}
 		}
 	}
 }
 
-// compareMachines wakes the needs whose pods or machines have changed.
+// compareMachines marks a need as changed if its pods or its machines have changed.
 func (s *Selection) compareMachines() {
 	f := finder{records: s.last.machines}
 	found := make([]bool, len(s.last.machines))
@@ -73,8 +73,8 @@ func (s *Selection) compareMachines() {
 		m := &s.in.Machines[i]
 		at, known := f.find(m.ID)
 		if !known {
-			s.wakeChanged(nil, m.Planned)
-			s.wakeChanged(nil, m.Running)
+			s.markDifferences(nil, m.Planned)
+			s.markDifferences(nil, m.Running)
 			continue
 		}
 		last := s.last.machines[at]
@@ -82,19 +82,19 @@ func (s *Selection) compareMachines() {
 		s.taints[i] = s.last.taints[at]
 		sameNode := m.Stays && last.Stays && m.sameNode(&last.Machine)
 		if !sameNode {
-			s.wakeAll(last)
+			s.markAllChanged(last)
 		}
-		samePlan := s.wakeChanged(last.Planned, m.Planned)
-		samePods := s.wakeChanged(last.Running, m.Running)
+		samePlan := s.markDifferences(last.Planned, m.Planned)
+		samePods := s.markDifferences(last.Running, m.Running)
 		s.records[i] = last
 		s.same[i] = sameNode && samePlan && samePods
 		if s.same[i] && !m.sharesMaps(&last.Machine) {
-			s.records[i] = &record{Machine: *m, loads: last.loads} // so that the next comparison is fast, and the old maps are freed
+			s.records[i] = &record{Machine: *m, podCounts: last.podCounts} // so that the next comparison is fast, and the old maps are freed
 		}
 	}
 	for at, r := range s.last.machines {
 		if !found[at] {
-			s.wakeAll(r)
+			s.markAllChanged(r)
 		}
 	}
 }
@@ -128,39 +128,39 @@ func (f *finder) index() map[string]int {
 	return f.byID
 }
 
-// wakeChanged wakes the needs whose numbers differ, and reports whether there are none.
-func (s *Selection) wakeChanged(last, next map[string]int32) (same bool) {
+// markDifferences marks a need as changed if its pods differ between the two maps. It reports whether the maps are equal.
+func (s *Selection) markDifferences(last, next map[string]int32) (same bool) {
 	if maputil.Equal(last, next) {
 		return true
 	}
 	for _, pods := range []map[string]int32{last, next} {
 		for id := range pods {
 			if last[id] != next[id] {
-				s.wake(id)
+				s.markChanged(id)
 			}
 		}
 	}
 	return false
 }
 
-func (s *Selection) wakeAll(r *record) {
-	for _, l := range r.loads {
-		s.needs[l.slot] = need{}
+func (s *Selection) markAllChanged(r *record) {
+	for _, l := range r.podCounts {
+		s.needs[l.slot] = needRecord{}
 	}
 }
 
-func (s *Selection) wake(id string) {
+func (s *Selection) markChanged(id string) {
 	if at, known := s.last.slots[id]; known {
-		s.needs[at] = need{}
+		s.needs[at] = needRecord{}
 	}
 }
 
-func (s *Selection) rests(id string) bool {
+func (s *Selection) isUnchanged(id string) bool {
 	at, known := s.last.slots[id]
 	return known && s.needs[at].Need != nil
 }
 
-// relation is a set or a group. The rules of a need count only the pods of needs with which it has a relation in common.
+// relation is a set or a group. The rules of a need count only the pods of needs that share a relation with it.
 type relation struct{ set, group string }
 
 func relationsOf(n *podneeds.Need) iter.Seq[relation] {
@@ -187,8 +187,8 @@ func relationsOf(n *podneeds.Need) iter.Seq[relation] {
 	}
 }
 
-// wakeRelated wakes the needs that have a relation in common with one that is planned, until there are no more.
-func (s *Selection) wakeRelated() {
+// markRelated marks a need as changed if it shares a relation with a changed need. It repeats that until it finds no more.
+func (s *Selection) markRelated() {
 	planned := map[relation]bool{}
 	enter := func(n *podneeds.Need) {
 		for r := range relationsOf(n) {
@@ -211,7 +211,7 @@ func (s *Selection) wakeRelated() {
 		for at, n := range s.needs {
 			if n.Need != nil && related(n.Need) {
 				enter(n.Need)
-				s.needs[at] = need{}
+				s.needs[at] = needRecord{}
 			}
 		}
 	}
@@ -220,19 +220,19 @@ func (s *Selection) wakeRelated() {
 func (s *Selection) planned() iter.Seq[*podneeds.Need] {
 	return func(yield func(*podneeds.Need) bool) {
 		for i := range s.in.Needs {
-			if n := &s.in.Needs[i]; !s.rests(n.ID) && !yield(n) {
+			if n := &s.in.Needs[i]; !s.isUnchanged(n.ID) && !yield(n) {
 				return
 			}
 		}
 	}
 }
 
-// Complete reports whether no need rests.
+// Complete reports whether all needs have to be planned.
 func (s *Selection) Complete() bool {
-	return !slices.ContainsFunc(s.needs, func(n need) bool { return n.Need != nil })
+	return !slices.ContainsFunc(s.needs, func(n needRecord) bool { return n.Need != nil })
 }
 
-// Planned returns the needs that do not rest.
+// Planned returns the needs that have to be planned.
 func (s *Selection) Planned() (needs []podneeds.Need) {
 	if s.Complete() {
 		return s.in.Needs
@@ -243,8 +243,8 @@ func (s *Selection) Planned() (needs []podneeds.Need) {
 	return needs
 }
 
-// Resting returns the needs that rest.
-func (s *Selection) Resting() iter.Seq[*podneeds.Need] {
+// Unchanged returns the needs that the plan leaves out.
+func (s *Selection) Unchanged() iter.Seq[*podneeds.Need] {
 	return func(yield func(*podneeds.Need) bool) {
 		for _, n := range s.needs {
 			if n.Need != nil && !yield(n.Need) {
@@ -254,55 +254,55 @@ func (s *Selection) Resting() iter.Seq[*podneeds.Need] {
 	}
 }
 
-// Apply adds the resting pods to the machines of a problem that has the planned needs as its demands. It returns false if the problem has
-// another setting than the last one, so that no need may rest.
+// Apply adds the pods of the unchanged needs to the machines of a problem that has only the other needs. It returns false if the problem's
+// environment differs from the last one. All needs then have to be planned.
 func (s *Selection) Apply(p *model.Problem) bool {
 	if s.Complete() {
 		return true
 	}
-	setting := settingOf(p, s.in.Daemons)
-	if !setting.equal(&s.last.setting) {
+	current := environmentOf(p, s.in.Daemons)
+	if !current.equal(&s.last.environment) {
 		return false
 	}
-	p.Ruled = p.Ruled || slices.ContainsFunc(s.needs, func(n need) bool { return n.ruled })
+	p.HasRules = p.HasRules || slices.ContainsFunc(s.needs, func(n needRecord) bool { return n.hasRules })
 	for i := range p.Machines {
-		s.describe(&p.Machines[i])
+		s.addUnchangedPods(&p.Machines[i])
 	}
 	for _, n := range s.needs {
 		if n.Need != nil && len(p.Growth) > 0 {
-			p.RestingNeeds = append(p.RestingNeeds, model.RestingNeed{Need: n.Need, Footprint: n.footprint})
+			p.UnchangedNeeds = append(p.UnchangedNeeds, model.UnchangedNeed{Need: n.Need, Footprint: n.footprint})
 		}
 	}
 	return true
 }
 
-func (s *Selection) describe(n *model.Node) {
+func (s *Selection) addUnchangedPods(n *model.NodeSpec) {
 	m := n.Machine
 	last := s.records[m.Index]
 	if last == nil {
 		return
 	}
-	onlyResting := s.same[m.Index]
-	for _, l := range last.loads {
-		if resting := &s.needs[l.slot]; resting.Need != nil {
-			n.AddResting(resting.footprint, l.pods)
+	onlyUnchanged := s.same[m.Index]
+	for _, l := range last.podCounts {
+		if unchanged := &s.needs[l.slot]; unchanged.Need != nil {
+			n.AddUnchanged(unchanged.footprint, l.pods)
 		} else {
-			onlyResting = false
+			onlyUnchanged = false
 		}
 	}
-	if onlyResting {
+	if onlyUnchanged {
 		m.Planned = nil
-		m.RunningDemands = nil
+		m.RunningToPlan = nil
 		return
 	}
-	m.Planned = s.withoutResting(m.Planned)
-	m.RunningDemands = s.withoutResting(m.Running)
+	m.Planned = s.withoutUnchanged(m.Planned)
+	m.RunningToPlan = s.withoutUnchanged(m.Running)
 }
 
-func (s *Selection) withoutResting(pods map[string]int32) map[string]int32 {
+func (s *Selection) withoutUnchanged(pods map[string]int32) map[string]int32 {
 	out := map[string]int32{}
 	for id, n := range pods {
-		if !s.rests(id) {
+		if !s.isUnchanged(id) {
 			out[id] = n
 		}
 	}

@@ -1,4 +1,4 @@
-// Package lowerbound computes the least that a cluster's demand can cost, for the metrics and for kubectl drover. It counts pods as the
+// Package lowerbound computes the least that a cluster's need can cost, for the metrics and for kubectl drover. It counts pods as the
 // simulator does. No decision depends on the result. Start reading at Prices.PerHour.
 package lowerbound
 
@@ -16,7 +16,7 @@ import (
 // Prices are the offerings on which a bound can depend.
 type Prices struct{ offerings []capacity.Offering }
 
-// NewPrices leaves out each offering for whose price another one has as much of every resource. That changes no bound, and makes it
+// NewPrices leaves out an offering if another one gives at least as much of every resource for the same money. That changes no bound, and makes it
 // cheap to compute the bounds of thousands of clusters.
 func NewPrices(offerings []capacity.Offering) (p Prices) {
 	for _, o := range offerings {

@@ -44,12 +44,12 @@ func TrueFirst(a, b bool) int {
 }
 
 // CeilDiv returns n / per rounded up, for a positive n, without an overflow.
-func CeilDiv(n, per int32) int32 { return (n-1)/per + 1 }
+func CeilDiv(n, perNode int32) int32 { return (n-1)/perNode + 1 }
 
 // Saturate converts to an int32, and caps the value.
 func Saturate(n int64) int32 { return int32(min(n, math.MaxInt32)) }
 
-// SortedKeys returns the keys of a map in their order, so that a plan does not depend on that of the map.
+// SortedKeys returns the sorted keys of a map, so that a plan does not depend on the order of iteration.
 func SortedKeys[K cmp.Ordered, V any](m map[K]V) []K {
 	keys := slices.AppendSeq(make([]K, 0, len(m)), maps.Keys(m))
 	slices.Sort(keys)

@@ -30,7 +30,7 @@ func NewLinearProgram(limits, variables int) *LinearProgram {
 	return l
 }
 
-// minPivot: smaller factors are rounding errors.
+// minPivot is the smallest pivot element. Smaller ones are rounding errors.
 const minPivot = 1e-7
 
 // maxPivots ends the search if rounding errors keep it from converging. The result is then a value that can be reached, but

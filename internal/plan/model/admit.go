@@ -23,7 +23,7 @@ const (
 	CheckExclusions
 	// CheckCordon: an unschedulable node keeps the pods that it runs, and gets no others.
 	CheckCordon
-	// CheckSetAside: the plan does not keep the machine from pending pods or from headroom, and has not returned the node to the stock.
+	// CheckSetAside: the plan has not barred the machine for pending pods or for headroom, and has not returned the node to the stock.
 	CheckSetAside
 	// CheckDrain: a machine that returns to service for pending pods keeps the pods that its drain has not evicted yet.
 	CheckDrain
@@ -34,8 +34,8 @@ const (
 	CheckAffinity
 	// CheckDaemons is anti-affinity between the pods and the node's DaemonSets.
 	CheckDaemons
-	// CheckSetbacks: the scheduler has not left such places unused.
-	CheckSetbacks
+	// CheckBackoffs: no scheduling back-off of the need applies to the node.
+	CheckBackoffs
 	// CheckSpread is the hard spread constraints. It applies to the skews that the caller passes.
 	CheckSpread
 )
@@ -47,24 +47,24 @@ const (
 	// ForRunningPods is for pods that the scheduler has bound already.
 	ForRunningPods = NodeSelection | CheckResources | CheckCordon
 	// ForNewPods is for pods that the scheduler still has to bind.
-	ForNewPods = ForRunningPods | ForAnyNode | CheckPorts | CheckSetAside | CheckDrain | BetweenPods | CheckSetbacks | CheckSpread
-	// ForAnyNode is what holds on a node, whatever the other nodes have. Improve checks it for each pod that a packer places.
+	ForNewPods = ForRunningPods | ForAnyNode | CheckPorts | CheckSetAside | CheckDrain | BetweenPods | CheckBackoffs | CheckSpread
+	// ForAnyNode is what holds on a node, whatever the other nodes have. TryProposal checks it for each pod that a packer places.
 	ForAnyNode = NodeSelection | CheckExclusions | CheckResources
-	// ForEmptyNode is ForAnyNode for the pods of one demand on a node without others.
+	// ForEmptyNode extends ForAnyNode for the pods of one need on a node without others.
 	ForEmptyNode = ForAnyNode | CheckPorts | CheckOnePerNode
 )
 
-// Admits returns how many more pods of d the host may get under a set of rules. If that is none, it also returns the first rule that
+// Admits returns how many more pods of the need the node may get under a set of rules. If that is none, it also returns the first rule that
 // refuses them. It is the planner's model of the scheduler's filters, and changes nothing.
 //
-// The state of a spread constraint takes a visit of each host to compute, so callers keep it, and pass it as skews.
-func (p *Placement) Admits(h *Host, d *Demand, rules Check, skews ...*Skew) (pods int32, refusedBy Check) {
-	failed := h.Shape.Match(d).failed()
+// Computing the state of a spread constraint visits each node. So callers compute it once, and pass it as skews.
+func (p *Placement) Admits(node *Node, need *Need, rules Check, skews ...*Skew) (pods int32, refusedBy Check) {
+	failed := node.Shape.Match(need).failed()
 	if refusing := failed & rules & NodeSelection; refusing != 0 {
 		return 0, refusing
 	}
-	if len(h.Shape.ports) > 0 {
-		taken, suspected := p.PortTaken(h.Shape, d)
+	if len(node.Shape.ports) > 0 {
+		taken, suspected := p.PortTaken(node.Shape, need)
 		if taken && rules&CheckPorts != 0 {
 			return 0, CheckPorts
 		}
@@ -74,7 +74,7 @@ func (p *Placement) Admits(h *Host, d *Demand, rules Check, skews ...*Skew) (pod
 	}
 	pods = ManyPods
 	if rules&CheckResources != 0 {
-		pods = FitCount(h.Free, d)
+		pods = FitCount(node.Free, need)
 	}
 	if pods == 0 {
 		return 0, CheckResources
@@ -82,9 +82,10 @@ func (p *Placement) Admits(h *Host, d *Demand, rules Check, skews ...*Skew) (pod
 	if failed&rules&CheckExclusions != 0 {
 		return 0, CheckExclusions
 	}
+	// The remaining rules are visited bit by bit, the lowest first.
 	for rest := rules &^ (CheckCordon - 1); rest != 0; rest &= rest - 1 {
 		rule := rest & -rest
-		pods = min(pods, p.limitOf(rule, h, d, skews))
+		pods = min(pods, p.limitOf(rule, node, need, skews))
 		if pods <= 0 {
 			return 0, rule
 		}
@@ -93,27 +94,27 @@ func (p *Placement) Admits(h *Host, d *Demand, rules Check, skews ...*Skew) (pod
 }
 
 // limitOf returns how many more pods one of the rules from CheckCordon on allows.
-func (p *Placement) limitOf(rule Check, h *Host, d *Demand, skews []*Skew) int32 {
+func (p *Placement) limitOf(rule Check, node *Node, need *Need, skews []*Skew) int32 {
 	switch rule {
 	case CheckCordon:
-		return p.limitByCordon(h, d)
+		return p.limitByCordon(node, need)
 	case CheckSetAside:
-		spared := h.StaysEmpty || (h.Spared && d.Pending > 0)
-		return noneIf((h.NoHeadroom && d.Headroom > 0) || spared || h.returned() || (p.BeforeDrains && h.Reclaiming()))
+		barred := node.NoNewPods || (node.NoPendingPods && need.Pending > 0) || (node.NoHeadroom && need.Headroom > 0)
+		return noneIf(barred || node.returnedToStock() || (p.BeforeDrains && node.Reclaiming()))
 	case CheckDrain:
-		return p.limitByDrain(h, d)
+		return p.limitByDrain(node, need)
 	case CheckOnePerNode:
-		return d.mostOnNode()
+		return need.maxPodsPerNode()
 	case CheckAntiAffinity:
-		return p.limitByAntiAffinity(h, d)
+		return p.limitByAntiAffinity(node, need)
 	case CheckAffinity:
-		return noneIf(!p.joinedAll(h, d))
+		return noneIf(!p.meetsAllAffinities(node, need))
 	case CheckDaemons:
-		return noneIf(h.Shape.repels(d))
-	case CheckSetbacks:
-		return p.expectedOn(h, d)
+		return noneIf(node.Shape.conflictsWithDaemons(need))
+	case CheckBackoffs:
+		return p.limitByBackoff(node, need)
 	case CheckSpread:
-		return slackOn(h, skews)
+		return slackOn(node, skews)
 	default:
 		panic(fmt.Sprintf("the rule %b has no limit", rule))
 	}
@@ -126,64 +127,63 @@ func noneIf(refused bool) int32 {
 	return ManyPods
 }
 
-func (p *Placement) limitByCordon(h *Host, d *Demand) int32 {
-	if !h.Unschedulable() {
+func (p *Placement) limitByCordon(node *Node, need *Need) int32 {
+	if !node.Unschedulable() {
 		return ManyPods
 	}
-	running := h.Machine.Running
-	surveyed := h.Machine.Surveyed
-	if !surveyed {
-		running = h.Machine.Planned
+	running := node.Machine.Running
+	if !node.Machine.RunningKnown {
+		running = node.Machine.Planned
 	}
-	return running[d.ID] - h.PodsOf(d)
+	return running[need.ID] - node.PodsOf(need)
 }
 
-func (p *Placement) limitByDrain(h *Host, d *Demand) int32 {
-	if d.Pending == 0 || h.Added() || !h.Reclaiming() {
+func (p *Placement) limitByDrain(node *Node, need *Need) int32 {
+	if need.Pending == 0 || node.IsNew() || !node.Reclaiming() {
 		return ManyPods
 	}
-	free := slices.Clone(h.Shape.Room)
-	for id, pods := range h.Machine.Running {
+	free := slices.Clone(node.Shape.Room)
+	for id, pods := range node.Machine.Running {
 		other := p.ByID[id]
-		if other == nil || other == d || pods == 0 {
+		if other == nil || other == need || pods == 0 {
 			continue
 		}
-		if slices.ContainsFunc(d.Avoids, func(r Rule) bool { return r.Key == HostnameKey && r.Demands[other] }) {
+		if slices.ContainsFunc(need.AntiAffinities, func(r Rule) bool { return r.Key == HostnameKey && r.Needs[other] }) {
 			return 0
 		}
 		Take(free, other, pods)
 	}
-	return FitCount(free, d) - h.PodsOf(d)
+	return FitCount(free, need) - node.PodsOf(need)
 }
 
-// Room is Admits for callers that need only the number.
-func (p *Placement) Room(h *Host, d *Demand, rules Check, skews ...*Skew) int32 {
-	pods, _ := p.Admits(h, d, rules, skews...)
+// PodsThatFit is like Admits, but returns only the number of pods.
+func (p *Placement) PodsThatFit(node *Node, need *Need, rules Check, skews ...*Skew) int32 {
+	pods, _ := p.Admits(node, need, rules, skews...)
 	return pods
 }
 
-// RoomOnNew is Room for a node of the shape that has no pods.
-func (p *Placement) RoomOnNew(sh *Shape, d *Demand, rules Check) int32 {
-	return p.Room(&Host{Node: Node{Shape: sh}, Free: sh.Room}, d, rules)
+// PodsThatFitOnNew is like PodsThatFit for an empty node of the shape.
+func (p *Placement) PodsThatFitOnNew(shape *Shape, need *Need, rules Check) int32 {
+	return p.PodsThatFit(&Node{NodeSpec: NodeSpec{Shape: shape}, Free: shape.Room}, need, rules)
 }
 
-// Carries reports whether a new node of the shape admits all pods of h, and is in the same domains for them.
-func (p *Placement) Carries(sh *Shape, h *Host) bool {
-	draft := Host{Node: Node{Shape: sh}, Free: slices.Clone(sh.Room)}
-	for _, l := range h.Loads {
-		if p.Room(&draft, l.Demand, ForEmptyNode|CheckDaemons) < l.Pods || !sh.sameDomains(h.Shape, l.Demand) {
+// AdmitsAllPodsOf reports whether a new node of the shape admits all pods of the node, and is in the same domains for their rules.
+func (p *Placement) AdmitsAllPodsOf(shape *Shape, node *Node) bool {
+	draft := Node{NodeSpec: NodeSpec{Shape: shape}, Free: slices.Clone(shape.Room)}
+	for _, count := range node.PodCounts {
+		if p.PodsThatFit(&draft, count.Need, ForEmptyNode|CheckDaemons) < count.Pods || !shape.sameDomains(node.Shape, count.Need) {
 			return false
 		}
-		Take(draft.Free, l.Demand, l.Pods)
+		Take(draft.Free, count.Need, count.Pods)
 	}
 	return true
 }
 
-// sameDomains reports whether the rules between pods cannot tell nodes of two shapes apart for pods of d.
-func (sh *Shape) sameDomains(other *Shape, d *Demand) bool {
-	if len(d.Joins) > 0 && !slices.Equal(sh.daemons.sets, other.daemons.sets) {
+// sameDomains reports whether the rules between pods cannot tell nodes of two shapes apart for pods of the need.
+func (shape *Shape) sameDomains(other *Shape, need *Need) bool {
+	if len(need.Affinities) > 0 && !slices.Equal(shape.daemons.sets, other.daemons.sets) {
 		return false // other DaemonSets run there
 	}
-	differs := func(key string) bool { return sh.Labels[key] != other.Labels[key] }
-	return sh.Together(d.Unit) == other.Together(d.Unit) && !slices.ContainsFunc(d.DomainKeys, differs)
+	differs := func(key string) bool { return shape.Labels[key] != other.Labels[key] }
+	return shape.DomainFor(need.Unit) == other.DomainFor(need.Unit) && !slices.ContainsFunc(need.DomainKeys, differs)
 }

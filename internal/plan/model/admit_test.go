@@ -19,7 +19,7 @@ func TestAdmitsReturnsTheCountOrTheRuleThatRefuses(t *testing.T) {
 	for name, test := range map[string]struct {
 		cluster
 		pods    func(*podneeds.Profile)
-		prepare func(*Placement, *Host, *Demand)
+		prepare func(*Placement, *Node, *Need)
 		// running is the count for pods that are bound already.
 		want, running int32
 		rule          Check
@@ -34,9 +34,9 @@ func TestAdmitsReturnsTheCountOrTheRuleThatRefuses(t *testing.T) {
 		"affinity":         {pods: func(p *podneeds.Profile) { p.Joins = []podneeds.PodTerm{{TopologyKey: zoneKey, Set: "db"}} }, rule: CheckAffinity, running: 3},
 		"a skew of one":    {pods: spread(zoneKey, 1), rule: CheckSpread, running: 3},
 		"a skew of two":    {pods: spread(zoneKey, 2), want: 1, running: 3},
-		"a cordon":         {prepare: func(_ *Placement, h *Host, _ *Demand) { h.Machine.Unschedulable = true }, rule: CheckCordon},
-		"a spared machine": {prepare: func(p *Placement, h *Host, _ *Demand) { Assign(p, &h.Spared, true) }, rule: CheckSetAside, running: 3},
-		"an unused place":  {prepare: func(p *Placement, h *Host, d *Demand) { Assign(p, &h.Full, []*Demand{d}) }, rule: CheckSetbacks, running: 3},
+		"a cordon":         {prepare: func(_ *Placement, node *Node, _ *Need) { node.Machine.Unschedulable = true }, rule: CheckCordon},
+		"a spared machine": {prepare: func(p *Placement, node *Node, _ *Need) { Assign(p, &node.NoPendingPods, true) }, rule: CheckSetAside, running: 3},
+		"an unused place":  {prepare: func(p *Placement, node *Node, need *Need) { Assign(p, &node.FullFor, []*Need{need}) }, rule: CheckBackoffs, running: 3},
 		"a DaemonSet's port": {
 			cluster: cluster{daemons: []podneeds.Daemon{{AntiAffinity: port}}},
 			pods:    func(p *podneeds.Profile) { p.AntiAffinity = port }, rule: CheckPorts, running: 3,
@@ -49,16 +49,16 @@ func TestAdmitsReturnsTheCountOrTheRuleThatRefuses(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			test.needs = []podneeds.Need{need("web", test.pods)}
 			p := test.placement()
-			h := p.Hosts[0]
-			d := p.Demands[0]
-			p.Place(h, d, 1)
+			node := p.Nodes[0]
+			need := p.Needs[0]
+			p.Place(node, need, 1)
 			if test.prepare != nil {
-				test.prepare(p, h, d)
+				test.prepare(p, node, need)
 			}
-			if pods, rule := p.Admits(h, d, ForNewPods, p.NewSkews(d)...); pods != test.want || rule != test.rule {
+			if pods, rule := p.Admits(node, need, ForNewPods, p.NewSkews(need)...); pods != test.want || rule != test.rule {
 				t.Errorf("%d new pods because of the rule %b, want %d and %b", pods, rule, test.want, test.rule)
 			}
-			if pods := p.Room(h, d, ForRunningPods); pods != test.running {
+			if pods := p.PodsThatFit(node, need, ForRunningPods); pods != test.running {
 				t.Errorf("%d running pods, want %d", pods, test.running)
 			}
 		})

@@ -26,23 +26,23 @@ func need(id string, change func(*podneeds.Profile)) podneeds.Need {
 }
 
 func (c cluster) placement() *Placement {
-	price := Limit{Left: 1000, UsedBy: func(pl *Pool) float64 { return pl.Price }}
+	price := Limit{Left: 1000, UsedBy: func(pool *Pool) float64 { return pool.Price }}
 	p := NewProblem(SpaceOf([]corev1.ResourceName{corev1.ResourceCPU}), []Limit{price})
 	size := p.Space.Capacity(capacity.Resources{corev1.ResourceCPU: 4000})
 	offering := &capacity.Offering{Name: "cpu", Taints: c.taints}
 	for i, zone := range []string{"a", "b"} {
 		labels := map[string]string{zoneKey: zone}
-		pl := &Pool{PoolName: PoolName{"cpu", zone}, Index: i, Offering: offering, DomainLabels: labels, Zone: p.ZoneOf(labels), Price: 0.1, Cost: 0.1, Available: 100}
-		pl.Uses = p.LimitUses.Of(pl)
-		p.AllPools = append(p.AllPools, pl)
+		pool := &Pool{PoolName: PoolName{"cpu", zone}, Index: i, Offering: offering, DomainLabels: labels, Zone: p.ZoneOf(labels), Price: 0.1, Cost: 0.1, Available: 100}
+		pool.LimitUses = p.LimitUses.Of(pool)
+		p.AllPools = append(p.AllPools, pool)
 	}
 	p.Tiers = SetTiers(p.AllPools)
-	p.Geographic = map[string]bool{zoneKey: true}
-	p.AddDemands(c.needs, size, func(string) bool { return false })
+	p.TopologyKeys = map[string]bool{zoneKey: true}
+	p.AddNeeds(c.needs, size, func(string) bool { return false })
 	shapes := p.ListPools(c.daemons, 1, func(*capacity.Offering) Vector { return size })
-	for _, pl := range p.AllPools {
-		node := NewHost(pl).Node
-		node.Machine = &Machine{ID: pl.Domain, At: pl.PoolName, State: StateActive, Surveyed: true}
+	for _, pool := range p.AllPools {
+		node := NewDraft(pool).NodeSpec
+		node.Machine = &Machine{ID: pool.Domain, PoolName: pool.PoolName, State: StateActive, RunningKnown: true}
 		p.Machines = append(p.Machines, node)
 	}
 	p.Finish(shapes)

@@ -4,52 +4,52 @@ import "slices"
 
 // The methods in this file check what a packer has proposed. Packers count with resources alone, or with a copy of the rules.
 
-// feasible reports whether the new nodes of a revision are in stock and within the limits, and whether each host admits the pods that it has
-// got. The rules between pods depend on the order of the moves, so guards check these.
+// feasible reports whether the new nodes of a proposal are in stock and within the limits, and whether each node admits the pods that it has got. It
+// does not check the rules between pods, which depend on the order of the moves. Guards check those.
 func (p *Placement) feasible(o Outcome) bool {
-	gains := map[*Host][]Load{}
+	gains := map[*Node][]PodCount{}
 	for _, c := range o.Changes {
-		if c.Bought > 0 && p.overdrawn(c.Host.Pool) {
+		if c.Launched > 0 && p.exceedsStockOrLimits(c.Node.Pool) {
 			return false
 		}
 		if c.Pods != 0 {
-			gains[c.Host] = addLoad(gains[c.Host], c.Load)
+			gains[c.Node] = addPodCount(gains[c.Node], c.PodCount)
 		}
 	}
-	for h, loads := range gains {
-		if !p.admitsGains(h, slices.DeleteFunc(loads, func(l Load) bool { return l.Pods < 0 })) {
+	for node, counts := range gains {
+		if !p.admitsGains(node, slices.DeleteFunc(counts, func(count PodCount) bool { return count.Pods < 0 })) {
 			return false
 		}
 	}
 	return true
 }
 
-// overdrawn reports whether the plan has more nodes of the pool than its stock or a limit allows.
-func (p *Placement) overdrawn(pl *Pool) bool {
+// exceedsStockOrLimits reports whether the plan has more nodes of the pool than its stock or a limit allows.
+func (p *Placement) exceedsStockOrLimits(pool *Pool) bool {
 	const rounding = 1e-6 // of a node
-	for j, part := range pl.Uses {
-		if part > 0 && p.Left[j] < -rounding*part {
+	for j, part := range pool.LimitUses {
+		if part > 0 && p.LimitsLeft[j] < -rounding*part {
 			return true
 		}
 	}
-	return p.Stock[pl.Index] < 0
+	return p.Stock[pool.Index] < 0
 }
 
-// admitsGains reports whether the host admits some of its pods beside the others.
-func (p *Placement) admitsGains(h *Host, gains []Load) bool {
+// admitsGains reports whether the node admits the pods that it has gained, beside its other pods.
+func (p *Placement) admitsGains(node *Node, gains []PodCount) bool {
 	if len(gains) == 0 {
 		return true
 	}
 	draft := &p.draft
-	h.copyWithoutSpareRoom(draft)
-	for _, l := range gains {
-		draft.Put(l.Demand, -l.Pods)
+	node.copyWithoutSpareRoom(draft)
+	for _, count := range gains {
+		draft.Put(count.Need, -count.Pods)
 	}
-	for _, l := range gains {
-		if p.Room(draft, l.Demand, ForAnyNode) < l.Pods {
+	for _, count := range gains {
+		if p.PodsThatFit(draft, count.Need, ForAnyNode) < count.Pods {
 			return false
 		}
-		draft.Put(l.Demand, l.Pods)
+		draft.Put(count.Need, count.Pods)
 	}
 	return true
 }

@@ -7,39 +7,39 @@ type journal struct {
 	changes []Change
 	// starts has, for each running Try, the index of its first change.
 	starts []int
-	// limits has Placement.Left at the start of each running Try. Subtracting and adding an amount would leave a rounding error.
+	// limits has Placement.LimitsLeft at the start of each running Try. Subtracting and adding an amount would leave a rounding error.
 	limits []float64
 	// version counts the changes that were not undone, also outside of a Try.
 	version int
 }
 
-// Change is one entry of the journal. One of pods, bought and revert is set.
+// Change is one entry of the journal. One of Pods, Launched and set is set.
 type Change struct {
-	// HostLoad are pods that were placed on a host, or removed if their number is negative.
-	HostLoad
-	// first: the host had no pods before.
-	first bool
-	// Bought is 1 if the host was taken from the stock, and -1 if it was returned.
-	Bought int32
-	// revert undoes any other change.
-	revert func()
+	// PodsOnNode are pods that were placed on a node, or removed if their number is negative.
+	PodsOnNode
+	// wasEmpty is true if the node had no pods before.
+	wasEmpty bool
+	// Launched is 1 if the node was taken from the stock, and -1 if it was returned.
+	Launched int32
+	// set makes any other change, or undoes it.
+	set func(undo bool)
 }
 
-// Try undoes the changes of attempt if it returns false, and returns its result. Calls may be nested. The budget stays spent, and a host
-// that was emptied lists its loads in the reverse order afterwards.
+// Try undoes the changes of attempt if it returns false, and returns its result. Calls may be nested. Try does not restore the budget. A node that
+// was emptied lists its pod counts in the reverse order afterwards.
 func (p *Placement) Try(attempt func() bool) bool {
 	j := &p.journal
 	start := len(j.changes)
 	limits := len(j.limits)
-	hosts := p.Hosts
+	nodes := p.Nodes
 	j.starts = append(j.starts, start)
-	j.limits = append(j.limits, p.Left...)
+	j.limits = append(j.limits, p.LimitsLeft...)
 	ok := attempt()
 	if !ok {
 		p.undo(j.changes[start:])
 		j.version -= len(j.changes) - start
-		copy(p.Left, j.limits[limits:])
-		p.Hosts = hosts
+		copy(p.LimitsLeft, j.limits[limits:])
+		p.Nodes = nodes
 	}
 	j.starts = j.starts[:len(j.starts)-1]
 	j.limits = j.limits[:limits]
@@ -49,8 +49,8 @@ func (p *Placement) Try(attempt func() bool) bool {
 	return ok
 }
 
-// Suppose calls look, and then undoes its changes.
-func (p *Placement) Suppose(look func()) {
+// DryRun calls look, and then undoes its changes.
+func (p *Placement) DryRun(look func()) {
 	p.Try(func() bool {
 		look()
 		return false
@@ -59,26 +59,31 @@ func (p *Placement) Suppose(look func()) {
 
 func (p *Placement) undo(changes []Change) {
 	for _, c := range slices.Backward(changes) {
-		switch {
-		case c.Pods != 0:
-			p.count(c.Host, c.Demand, -c.Pods)
-		case c.Bought != 0:
-			p.charge(c.Host.Pool, -c.Bought)
-		default:
-			c.revert()
-		}
+		p.apply(c, -1)
 	}
 }
 
-// Changes calls a function, and reports whether it has left any change.
-func (p *Placement) Changes(call func()) bool {
+// apply makes a change if sign is 1, and undoes it if sign is -1. It does not record the change.
+func (p *Placement) apply(c Change, sign int32) {
+	switch {
+	case c.Pods != 0:
+		p.addPods(c.Node, c.Need, sign*c.Pods)
+	case c.Launched != 0:
+		p.subtractStock(c.Node.Pool, sign*c.Launched)
+	default:
+		c.set(sign < 0)
+	}
+}
+
+// ChangedBy calls a function, and reports whether it has left any change.
+func (p *Placement) ChangedBy(call func()) bool {
 	before := p.journal.version
 	call()
 	return p.journal.version != before
 }
 
-// Tried returns the changes of the innermost running Try. Those that place no pods have an empty load.
-func (p *Placement) Tried() []Change {
+// ChangesOfTry returns the changes of the innermost running Try. Those that place no pods have an empty pod count.
+func (p *Placement) ChangesOfTry() []Change {
 	j := &p.journal
 	return j.changes[j.starts[len(j.starts)-1]:]
 }
@@ -90,12 +95,18 @@ func (p *Placement) record(c Change) {
 	}
 }
 
-// Assign sets a field of the placement or of one of its hosts, so that Try can undo it. A new slice or map must not overwrite
+// Assign sets a field of the placement or of one of its nodes, so that Try can undo it. A new slice or map must not overwrite
 // elements of the old one.
 func Assign[T any](p *Placement, field *T, value T) {
 	if len(p.journal.starts) > 0 {
 		before := *field
-		p.record(Change{revert: func() { *field = before }})
+		p.record(Change{set: func(undo bool) {
+			if undo {
+				*field = before
+			} else {
+				*field = value
+			}
+		}})
 	} else {
 		p.journal.version++ // without the cost of a closure
 	}

@@ -11,21 +11,21 @@ import (
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
 )
 
-// describeState returns all that Try has to restore. The order of a host's loads and counts of zero are not part of it.
+// describeState returns all that Try has to restore. The order of a node's pod counts and counts of zero are not part of it.
 func describeState(p *Placement) string {
 	inDomain := maps.Clone(p.inDomain)
 	maps.DeleteFunc(inDomain, func(_ domainOf, n int32) bool { return n == 0 })
-	text := fmt.Sprintln(p.InZone, p.Stock, p.Left, inDomain, p.Enlarged, p.NoNewHeadroom, p.journal.version)
-	for _, h := range p.Hosts {
-		text += fmt.Sprintf("%p %v %d %+v\n", h, h.Free, h.Pods, h.Marks)
-		for _, l := range slices.SortedFunc(slices.Values(h.Loads), ByDemand) {
-			text += fmt.Sprintln(l.Demand.ID, l.Pods)
+	text := fmt.Sprintln(p.NodesInZone, p.Stock, p.LimitsLeft, inDomain, p.EnlargedAtLimit, p.NoNewHeadroom, p.journal.version)
+	for _, node := range p.Nodes {
+		text += fmt.Sprintf("%p %v %d %+v\n", node, node.Free, node.Pods, node.Marks)
+		for _, count := range slices.SortedFunc(slices.Values(node.PodCounts), ByNeed) {
+			text += fmt.Sprintln(count.Need.ID, count.Pods)
 		}
 	}
-	for _, d := range p.Demands {
-		t := p.TallyOf(d)
+	for _, need := range p.Needs {
+		state := p.StateOf(need)
 		for _, zone := range p.Zones {
-			text += fmt.Sprintln(t.Placed, t.Counts[zoneKey][zone], p.members[d.Unit][zone], t.Setbacks)
+			text += fmt.Sprintln(state.Placed, state.Counts[zoneKey][zone], p.members[need.Unit][zone], state.Backoffs)
 		}
 	}
 	return text
@@ -44,8 +44,8 @@ func TestAFailedTryChangesNothing(t *testing.T) {
 		var change func(depth int)
 		change = func(depth int) {
 			for range rapid.IntRange(1, 8).Draw(t, "changes") {
-				i := rapid.IntRange(0, len(p.Hosts)-1).Draw(t, "host")
-				steps := changesOf(p, i, rapid.SampledFrom(p.Demands).Draw(t, "demand"), rapid.SampledFrom(p.Pools).Draw(t, "pool"))
+				i := rapid.IntRange(0, len(p.Nodes)-1).Draw(t, "host")
+				steps := changesOf(p, i, rapid.SampledFrom(p.Needs).Draw(t, "demand"), rapid.SampledFrom(p.Shortlist).Draw(t, "pool"))
 				nested := func() {
 					before := describeState(p)
 					kept := p.Try(func() bool {
@@ -67,28 +67,28 @@ func TestAFailedTryChangesNothing(t *testing.T) {
 }
 
 // changesOf returns a call of each method that changes a placement.
-func changesOf(p *Placement, i int, d *Demand, pl *Pool) []func() {
-	h := p.Hosts[i]
+func changesOf(p *Placement, i int, need *Need, pool *Pool) []func() {
+	node := p.Nodes[i]
 	steps := []func(){
-		func() { p.Place(h, d, 2) },
-		func() { p.Place(p.Add(pl), d, 1) },
-		func() { p.Empty(h) },
-		func() { p.Withdraw(d.Unit, EveryHost) },
-		func() { Assign(p, &h.Keeps, h.Keeps+1) },
-		func() { Assign(p, &h.Full, Including(h.Full, d)) },
-		func() { Assign(p, &p.Enlarged, !p.Enlarged) },
-		func() { p.KeepFree(h, SpareRoom) },
-		func() { p.SetSetback(d, pl.PoolName, Setback{}) },
-		func() { p.SetSetback(d, PoolName{}, Setback{}) },
-		func() { p.RaiseStock(pl, 1) },
+		func() { p.Place(node, need, 2) },
+		func() { p.Place(p.AddNode(pool), need, 1) },
+		func() { p.RemoveAllPods(node) },
+		func() { p.RemoveUnit(need.Unit, AnyNode) },
+		func() { Assign(p, &node.TargetUsage, node.TargetUsage+1) },
+		func() { Assign(p, &node.FullFor, AppendUnique(node.FullFor, need)) },
+		func() { Assign(p, &p.EnlargedAtLimit, !p.EnlargedAtLimit) },
+		func() { p.KeepFree(node, SpareRoom) },
+		func() { p.SetBackoff(need, pool.PoolName, Backoff{}) },
+		func() { p.SetBackoff(need, PoolName{}, Backoff{}) },
+		func() { p.RaiseStock(pool, 1) },
 		func() { p.RaiseLimit(0, 0.7) },
 		func() { p.DropEmpty() },
 	}
-	if h.Added() {
-		draft := NewHost(pl)
-		draft.Loads = slices.Clone(h.Loads)
-		steps = append(steps, func() { p.Improve(p.ChangingPool(i, func() *Pool { return pl })) },
-			func() { p.Improve(p.Replacing([]*Host{h}, func() []*Host { return []*Host{draft} })) })
+	if node.IsNew() {
+		draft := NewDraft(pool)
+		draft.PodCounts = slices.Clone(node.PodCounts)
+		steps = append(steps, func() { p.TryProposal(p.ProposePool(i, func() *Pool { return pool })) },
+			func() { p.TryProposal(p.ProposeReplacement([]*Node{node}, func() []*Node { return []*Node{draft} })) })
 	}
 	return steps
 }

@@ -6,23 +6,23 @@ import (
 	"github.com/drover-sh/drover/internal/plan/mathutil"
 )
 
-// labelKey is a label that a need or a DaemonSet uses. Its values are alike if they meet the same requirements. So a DaemonSet that selects
-// some of a thousand instance types divides them into two classes.
+// labelKey is a label that a need or a DaemonSet uses. Two of its values are equivalent if they meet the same requirements. So a DaemonSet that
+// selects some of a thousand instance types divides them into only two classes.
 type labelKey struct {
 	name string
-	// topology: all values differ, as they are domains.
+	// topology is true if the values are domains. No two of them are then equivalent.
 	topology     bool
 	requirements []capacity.Requirement
-	// standIns has the first value that is like a value, and byResults has the first one with certain results of the requirements.
-	standIns, byResults map[string]string
+	// canonical maps each value to the first equivalent one. byResults maps the results of all requirements to the first value with these results.
+	canonical, byResults map[string]string
 }
 
 // labelKeys returns the keys, sorted by name.
-func labelKeys(demands []*Demand, daemons []podneeds.Daemon) (list []*labelKey) {
+func labelKeys(needs []*Need, daemons []podneeds.Daemon) (list []*labelKey) {
 	keys := map[string]*labelKey{}
 	key := func(name string) *labelKey {
 		if keys[name] == nil {
-			keys[name] = &labelKey{name: name, topology: name == HostnameKey, standIns: map[string]string{}, byResults: map[string]string{}}
+			keys[name] = &labelKey{name: name, topology: name == HostnameKey, canonical: map[string]string{}, byResults: map[string]string{}}
 		}
 		return keys[name]
 	}
@@ -37,16 +37,16 @@ func labelKeys(demands []*Demand, daemons []podneeds.Daemon) (list []*labelKey) 
 			}
 		}
 	}
-	for _, d := range demands {
-		add(d.Profile.Requirements, d.Unit.Same)
-		add(d.Profile.Alternatives...)
-		add(d.Profile.OrderedTerms...)
-		add(d.Profile.AllPreferences()...)
-		add(d.NodeAffinity...)
-		for _, r := range d.Profile.Exclusions {
+	for _, need := range needs {
+		add(need.Profile.Requirements, need.Unit.SameDomain)
+		add(need.Profile.Alternatives...)
+		add(need.Profile.OrderedTerms...)
+		add(need.Profile.AllPreferences()...)
+		add(need.NodeAffinity...)
+		for _, r := range need.Profile.Exclusions {
 			add(r.Requirements, []capacity.Requirement{{Key: offeringKey, Operator: capacity.OperatorIn, Values: r.Offerings}})
 		}
-		for _, name := range d.DomainKeys {
+		for _, name := range need.DomainKeys {
 			key(name).topology = true
 		}
 	}
@@ -59,12 +59,12 @@ func labelKeys(demands []*Demand, daemons []podneeds.Daemon) (list []*labelKey) 
 	return list
 }
 
-// standIn returns the same value for all values that are alike.
-func (k *labelKey) standIn(value string) string {
+// canonicalValue returns the same value for all equivalent values.
+func (k *labelKey) canonicalValue(value string) string {
 	if k.topology {
 		return value
 	}
-	first, known := k.standIns[value]
+	first, known := k.canonical[value]
 	if known {
 		return first
 	}
@@ -80,6 +80,6 @@ func (k *labelKey) standIn(value string) string {
 		first = value
 		k.byResults[string(results)] = value
 	}
-	k.standIns[value] = first
+	k.canonical[value] = first
 	return first
 }

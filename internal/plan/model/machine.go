@@ -7,27 +7,27 @@ import (
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
 )
 
-// Machine is what the model knows about a node that exists or is on its way. The fields are those of plan.Machine.
+// Machine is what the model knows about a node that exists or is starting. The fields are those of plan.Machine.
 type Machine struct {
 	// Index is its position in the input.
 	Index                                          int
 	ID, Group                                      string
-	At                                             PoolName
+	PoolName                                       PoolName
 	Labels                                         map[string]string
 	State                                          MachineState
 	Settled, Reused, Unschedulable, ReclaimRefused bool
 	NoMerge                                        bool
-	// Planned are the pods that the last plan had here, by need, without those of Node.Resting.
+	// Planned has the pods that the last plan had here, by need, without those of unchanged needs.
 	Planned map[string]int32
-	// Running are the pods of the survey, and RunningDemands is that without those of Node.Resting.
-	Running, RunningDemands map[string]int32
+	// Running has the pods that run here, by need. RunningToPlan is the same without the pods of unchanged needs.
+	Running, RunningToPlan map[string]int32
 	// Replicas are its part of plan.Cluster.Replicas.
 	Replicas podneeds.Replicas
-	// Surveyed: Running is known.
-	Surveyed bool
+	// RunningKnown is false if the cluster has not listed the machine's pods.
+	RunningKnown bool
 }
 
-// MachineState is the state of a machine. Hosts are sorted in this order.
+// MachineState is the state of a machine. Nodes are sorted in this order.
 type MachineState int8
 
 // The states are those of plan.MachineState.
@@ -36,13 +36,13 @@ const (
 	StateActive
 	StateInFlight
 	StateReclaiming
-	// StateStatic is that of the hosts in Placement.Static.
+	// StateStatic is the state of the nodes in Placement.Static.
 	StateStatic
 )
 
-// Surveyed reports whether the pods on each active machine are known.
-func (p *Placement) Surveyed() bool {
-	return !slices.ContainsFunc(p.Machines, func(n Node) bool { return n.Active() && !n.Machine.Surveyed })
+// KnowsRunningPods reports whether the cluster has listed the pods of each Active machine.
+func (p *Placement) KnowsRunningPods() bool {
+	return !slices.ContainsFunc(p.Machines, func(n NodeSpec) bool { return n.Active() && !n.Machine.RunningKnown })
 }
 
 // AllMachines returns the machines and the replaced ones.

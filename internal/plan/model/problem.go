@@ -17,90 +17,93 @@ type Problem struct {
 	NodePrice float64
 	// CorePrice is the price of a cheap core. Defaults are multiples of it.
 	CorePrice float64
-	// IgnoresPlans, PreferenceShare and Growth are those of plan.Cluster.
+	// IgnoresPlans, PreferenceShare and Growth are copied from plan.Cluster.
 	IgnoresPlans    bool
 	PreferenceShare float64
 	Growth          map[string]float64
 	limits          []Limit
-	// RestingNeeds are set only if there is Growth.
-	RestingNeeds []RestingNeed
-	// later is a cache of laterOn.
-	later map[classInTier]laterPods
-	// AllPools are the pools, sorted by name. Pools are the shortlist of them, followed by its copies with the labels that pods choose.
-	AllPools, Pools []*Pool
-	Tiers           int
+	// UnchangedNeeds are set only if there is Growth.
+	UnchangedNeeds []UnchangedNeed
+	// growthByClass is a cache of growthOn.
+	growthByClass map[classInTier]expectedGrowth
+	// AllPools has all pools, sorted by name. Shortlist has those that searches examine, followed by their copies with the labels that pods choose.
+	AllPools, Shortlist []*Pool
+	Tiers               int
 	// SameStock lists the other pools whose stock a node of a pool takes, too. All numbers are values of Pool.Index.
 	SameStock map[int][]int
-	// families is a cache of Relatives.
+	// families is a cache of InterchangeablePools.
 	families  map[family][]*Pool
 	LimitUses *LimitUses
-	Machines  []Node // the Active ones first, then those on their way, each sorted by ID
-	static    []Node
-	// Replaced are machines that are no hosts, but whose pods still run.
+	Machines  []NodeSpec // the Active ones first, then the starting ones, each sorted by ID
+	static    []NodeSpec
+	// Replaced are machines that are not among the nodes of the plan, but whose pods still run.
 	Replaced []Machine
-	// Drained is how many nodes that are going have no pods any more.
+	// Drained is the number of nodes that are being removed, and have no pods any more.
 	Drained int
-	Demands []*Demand // in the order in which they are served
+	Needs   []*Need // in the order in which they are placed
 	Units   []*Unit
-	ByID    map[string]*Demand
+	ByID    map[string]*Need
 	// Zones are numbered, so that counting nodes by zone is fast.
 	Zones []string
-	// Geographic has the topology keys of the offerings' domains, such as the zone and the rack, and those of their Choices.
-	Geographic map[string]bool
-	// Ruled: a need has a required rule between pods, other than a host port.
-	Ruled bool
-	// IgnoresExpected: Expected DaemonSets take no room.
+	// TopologyKeys has the keys of the offerings' domains, such as the zone and the rack, and the keys of their Choices.
+	TopologyKeys map[string]bool
+	// HasRules is true if any need has a required rule between pods, other than a host port.
+	HasRules bool
+	// IgnoresExpected is true if Expected DaemonSets take no room.
 	IgnoresExpected bool
 }
 
-// NewProblem returns a problem without pools. The caller adds these, calls AddDemands and ListPools, adds the machines, and calls Finish.
+// NewProblem returns a problem without pools. The caller adds these, calls AddNeeds and ListPools, adds the machines, and calls Finish.
 func NewProblem(space *ResourceSpace, limits []Limit) *Problem {
-	return &Problem{Space: space, limits: limits, LimitUses: newLimitUses(limits), families: map[family][]*Pool{}, later: map[classInTier]laterPods{}}
+	return &Problem{Space: space, limits: limits, LimitUses: newLimitUses(limits), families: map[family][]*Pool{},
+		growthByClass: map[classInTier]expectedGrowth{}}
 }
 
-// AddDemands adds the needs with their rules. largest is the most that any node has of each resource. tried reports whether the scheduler has
+// AddNeeds adds the needs with their rules. largest is the most that any node has of each resource. tried reports whether the scheduler has
 // had a node for pods of a need.
-func (p *Problem) AddDemands(needs []podneeds.Need, largest Vector, tried func(need string) bool) {
-	p.ByID = make(map[string]*Demand, len(needs))
+func (p *Problem) AddNeeds(needs []podneeds.Need, largest Vector, tried func(need string) bool) {
+	p.ByID = make(map[string]*Need, len(needs))
 	for i := range needs {
 		if n := &needs[i]; p.ByID[n.ID] == nil {
-			p.ByID[n.ID] = newDemand(n, p.Space, largest)
+			p.ByID[n.ID] = newNeed(n, p.Space, largest)
 		}
 	}
 	dissolveGroups(p.ByID, tried)
 	p.Units = newUnits(p.ByID)
-	for _, u := range p.Units {
-		for _, d := range u.Demands {
-			d.Index = len(p.Demands)
-			p.Demands = append(p.Demands, d)
+	for _, unit := range p.Units {
+		for _, need := range unit.Needs {
+			need.Index = len(p.Needs)
+			p.Needs = append(p.Needs, need)
 		}
 	}
-	setRules(p.Demands)
-	p.Ruled = slices.ContainsFunc(p.Demands, (*Demand).HasRules)
+	setRules(p.Needs)
+	p.HasRules = slices.ContainsFunc(p.Needs, (*Need).AffectedByRules)
 }
 
 // ListPools gives the pools their shapes, and selects those that searches examine. It returns the source of shapes for the machines.
 func (p *Problem) ListPools(daemons []podneeds.Daemon, offerings int, capacityOf func(*capacity.Offering) Vector) *Shapes {
-	shapes := newShapes(p.Space, p.Demands, daemons, offerings)
+	shapes := newShapes(p.Space, p.Needs, daemons, offerings)
 	p.setShapes(shapes, capacityOf)
-	setMenus(p, shapes)
-	p.Pools = shortlist(p.AllPools)
-	p.Pools = append(p.Pools, chosenPools(p.Pools, p.Demands)...)
+	setLabelOptions(p, shapes)
+	p.Shortlist = shortlist(p.AllPools)
+	p.Shortlist = append(p.Shortlist, chosenPools(p.Shortlist, p.Needs)...)
 	return shapes
 }
 
-// Finish sets what the demands need to know about all shapes.
+// Finish sets what the needs need to know about all shapes.
 func (p *Problem) Finish(shapes *Shapes) {
-	shapes.compareClasses(p.Demands)
-	// Expected DaemonSets make no need impossible, or a user who may create DaemonSets could keep all others from getting nodes.
-	p.IgnoresExpected = slices.ContainsFunc(p.Demands, p.excludedByExpected)
+	shapes.compareClasses(p.Needs)
+	// Expected DaemonSets must not make a need unschedulable. Otherwise a user who may create DaemonSets could keep all others from getting nodes.
+	p.IgnoresExpected = slices.ContainsFunc(p.Needs, p.excludedByExpected)
 	if p.IgnoresExpected {
 		shapes.ignoreExpected()
 	}
-	for _, d := range p.Demands {
-		d.onlyProvenDaemons = len(d.Avoids)+len(d.within) > 0 && !slices.ContainsFunc(p.Pools, func(pl *Pool) bool {
-			return pl.Shape.AcceptsPods(d) && FitCount(pl.Shape.Room, d) > 0 && !pl.Shape.repels(d)
-		})
+	for _, need := range p.Needs {
+		canRunPods := func(pool *Pool) bool {
+			return pool.Shape.AcceptsPods(need) && FitCount(pool.Shape.Room, need) > 0 && !pool.Shape.conflictsWithDaemons(need)
+		}
+		mayConflict := len(need.AntiAffinities)+len(need.memberOf) > 0
+		need.onlyProvenDaemons = mayConflict && !slices.ContainsFunc(p.Shortlist, canRunPods)
 	}
 	p.setAllPrices()
 }
@@ -114,89 +117,100 @@ func (p *Problem) ZoneOf(labels ...map[string]string) int {
 	return slices.Index(p.Zones, zone)
 }
 
-// excludedByExpected reports whether pods of d fit on no offering only because of Expected DaemonSets.
-func (p *Problem) excludedByExpected(d *Demand) (excluded bool) {
-	for _, pl := range p.Pools {
-		if sh := pl.Shape; sh.AcceptsPods(d) {
-			if FitCount(sh.Room, d) > 0 {
+// excludedByExpected reports whether pods of the need fit on no offering only because of Expected DaemonSets.
+func (p *Problem) excludedByExpected(need *Need) (excluded bool) {
+	for _, pool := range p.Shortlist {
+		if shape := pool.Shape; shape.AcceptsPods(need) {
+			if FitCount(shape.Room, need) > 0 {
 				return false
 			}
-			excluded = excluded || FitCount(sh.certain, d) > 0
+			excluded = excluded || FitCount(shape.certain, need) > 0
 		}
 	}
 	return excluded
 }
 
-// setAllPrices sets the prices of all demands. A pod is worth more on a node of a higher rank, as it does not move to a lower one.
+// setAllPrices sets the minimum costs of the pods of all needs. A pod's minimum cost is higher on a node of a higher rank, because the pod does not
+// move to a lower one.
 func (p *Problem) setAllPrices() {
-	footprints := make([]rankedFootprint, 0, len(p.Demands))
-	for _, d := range p.Demands {
-		if !d.Ranked() {
-			footprints = append(footprints, rankedFootprint{Footprint: &d.Footprint, demand: d})
+	footprints := make([]rankedFootprint, 0, len(p.Needs))
+	for _, need := range p.Needs {
+		if !need.HasRanks() {
+			footprints = append(footprints, rankedFootprint{Footprint: &need.Footprint, need: need})
 			continue
 		}
-		for _, rank := range d.ranks {
-			d.byRank = append(d.byRank, rankedFootprint{Footprint: &Footprint{Request: d.Request}, demand: d, rank: rank})
+		for _, rank := range need.ranks {
+			need.byRank = append(need.byRank, rankedFootprint{Footprint: &Footprint{Request: need.Request}, need: need, rank: rank})
 		}
-		footprints = append(footprints, d.byRank...)
+		footprints = append(footprints, need.byRank...)
 	}
 	for tier := p.Tiers - 1; tier >= 0; tier-- {
 		p.setPrices(tier, footprints)
 	}
-	for _, d := range p.Demands {
-		for i, f := range d.byRank {
-			if i > 0 && f.price == 0 { // no pool has such a rank
-				d.byRank = d.byRank[:i]
+	for _, need := range p.Needs {
+		for i, f := range need.byRank {
+			if i > 0 && f.minCost == 0 { // no pool has such a rank
+				need.byRank = need.byRank[:i]
 				break
 			}
-			d.Footprint = *f.Footprint
+			need.Footprint = *f.Footprint
 		}
 	}
 }
 
-// setPrices sets the least cost of a pod of each demand: that of a node divided by the pods that fit on it.
-// It has to be called for higher tiers first. The token price of a prepaid pool counts only while the pool has stock.
+// setPrices sets the minimum cost of a pod of each need in a tier: the cost of a node divided by the pods that fit on it. It has to be called for
+// higher tiers first. The token price of a prepaid pool counts only while the pool has stock.
 func (p *Problem) setPrices(tier int, footprints []rankedFootprint) {
-	pools := slices.DeleteFunc(slices.Clone(p.Pools), func(pl *Pool) bool {
-		return pl.Tier != tier || pl.Occupied != nil || (pl.Prepaid && (pl.Available == 0 || !p.MayLaunch(pl, 1)))
+	pools := slices.DeleteFunc(slices.Clone(p.Shortlist), func(pool *Pool) bool {
+		isUsedUp := pool.Prepaid && (pool.Available == 0 || !p.MayLaunch(pool, 1))
+		return pool.Tier != tier || pool.Occupied != nil || isUsedUp
 	})
-	for rest := pools; len(rest) > 0; {
-		// The domains of an offering mostly have the same room, and are examined together.
-		cost := rest[0].Price + p.NodePrice
-		room := rest[0].Shape.Room
-		n := 1
-		for n < len(rest) && rest[n].Price == rest[0].Price && slices.Equal(rest[n].Shape.Room, room) {
-			n++
+	for len(pools) > 0 {
+		// The domains of an offering mostly have the same price and room, and are examined together.
+		equal := 1
+		for equal < len(pools) && pools[equal].Price == pools[0].Price && slices.Equal(pools[equal].Shape.Room, pools[0].Shape.Room) {
+			equal++
 		}
-		for _, f := range footprints {
-			d := f.demand
-			// Most offerings are too dear for one of the resources, which shows without slow divisions.
-			if f.price > 0 && slices.ContainsFunc(d.Dims, func(r int) bool { return cost*float64(d.Request[r]) > f.price*float64(room[r])*(1+mathutil.Tiny) }) {
-				continue
-			}
-			usable := func(pl *Pool) bool {
-				taken, _ := pl.Shape.portUsers(d)
-				return !taken && pl.Shape.Match(d) >= d.leastMatchOf(f.rank)
-			}
-			fitting := FitCount(room, d)
-			if fitting == 0 {
-				continue
-			}
-			alone := cost / float64(min(fitting, d.mostOnNode()))
-			shared := cost / float64(fitting)
-			switch {
-			case f.price > 0 && alone >= f.price && shared >= f.shared, !slices.ContainsFunc(rest[:n], usable):
-			case f.price == 0:
-				f.price = alone
-				f.shared = shared
-			default:
-				f.price = min(f.price, alone)
-				f.shared = min(f.shared, shared)
-			}
-		}
-		rest = rest[n:]
+		lowerMinCosts(footprints, pools[:equal], pools[0].Price+p.NodePrice)
+		pools = pools[equal:]
 	}
 	for _, f := range footprints {
-		f.prices = slices.Insert(f.prices, 0, f.price)
+		f.minCostByTier = slices.Insert(f.minCostByTier, 0, f.minCost)
+	}
+}
+
+// lowerMinCosts lowers the minimum costs of the pods that are cheaper on a node of one of the pools. All these nodes have the same room and cost.
+func lowerMinCosts(footprints []rankedFootprint, pools []*Pool, cost float64) {
+	room := pools[0].Shape.Room
+	for _, f := range footprints {
+		need := f.need
+		// Most offerings are too expensive for one of the resources. This test shows that without slow divisions.
+		costsMore := func(r int) bool { return cost*float64(need.Request[r]) > f.minCost*float64(room[r])*(1+mathutil.Tiny) }
+		if f.minCost > 0 && slices.ContainsFunc(need.RequestedIndexes, costsMore) {
+			continue
+		}
+		fitting := FitCount(room, need)
+		if fitting == 0 {
+			continue
+		}
+		alone := cost / float64(min(fitting, need.maxPodsPerNode()))
+		shared := cost / float64(fitting)
+		if f.minCost > 0 && alone >= f.minCost && shared >= f.minSharedCost {
+			continue
+		}
+		usable := func(pool *Pool) bool {
+			taken, _ := pool.Shape.portUsers(need)
+			return !taken && pool.Shape.Match(need) >= need.leastMatchOf(f.rank)
+		}
+		if !slices.ContainsFunc(pools, usable) {
+			continue
+		}
+		if f.minCost == 0 {
+			f.minCost = alone
+			f.minSharedCost = shared
+		} else {
+			f.minCost = min(f.minCost, alone)
+			f.minSharedCost = min(f.minSharedCost, shared)
+		}
 	}
 }

@@ -9,38 +9,38 @@ import (
 
 // The methods in this file read a placement, and change nothing.
 
-// Missing returns how many pods of d have no place. It is negative if there are more places than pods.
-func (p *Placement) Missing(d *Demand) int32 { return d.Count - p.TallyOf(d).Placed }
+// Unplaced returns how many pods of the need have no place. It is negative if there are more places than pods.
+func (p *Placement) Unplaced(need *Need) int32 { return need.Count - p.StateOf(need).Placed }
 
-// AllMissing returns how many pods have no place.
-func (p *Placement) AllMissing() (n int64) {
-	for _, d := range p.Demands {
-		n += int64(max(0, p.Missing(d)))
+// TotalUnplaced returns how many pods have no place.
+func (p *Placement) TotalUnplaced() (n int64) {
+	for _, need := range p.Needs {
+		n += int64(max(0, p.Unplaced(need)))
 	}
 	return n
 }
 
 // Placed returns how many members of the unit have a place.
-func (p *Placement) Placed(u *Unit) int32 {
+func (p *Placement) Placed(unit *Unit) int32 {
 	n := int64(0)
-	for _, d := range u.Demands {
-		n += int64(p.TallyOf(d).Placed)
+	for _, need := range unit.Needs {
+		n += int64(p.StateOf(need).Placed)
 	}
 	return mathutil.Saturate(n)
 }
 
-// Runs reports whether a member certainly runs: not all are pending, and some have places on Active machines.
-func (p *Placement) Runs(u *Unit) bool {
-	return slices.ContainsFunc(u.Demands, func(d *Demand) bool { return d.Count > d.Pending }) &&
-		slices.ContainsFunc(p.HostsOf(u.Demands...), (*Host).Active)
+// HasRunningPods reports whether a member certainly runs: not all are pending, and some have places on Active machines.
+func (p *Placement) HasRunningPods(unit *Unit) bool {
+	return slices.ContainsFunc(unit.Needs, func(need *Need) bool { return need.Count > need.Pending }) &&
+		slices.ContainsFunc(p.NodesOf(unit.Needs...), (*Node).Active)
 }
 
-// MainHost returns the host with most members of the unit, or nil if none has a place.
-func (p *Placement) MainHost(u *Unit) (best *Host) {
+// MainNode returns the node with most members of the unit, or nil if none has a place.
+func (p *Placement) MainNode(unit *Unit) (best *Node) {
 	most := int64(0)
-	for _, h := range p.HostsOf(u.Demands...) {
-		if n := h.MembersOf(u); n > most {
-			best = h
+	for _, node := range p.NodesOf(unit.Needs...) {
+		if n := node.PodsOfUnit(unit); n > most {
+			best = node
 			most = n
 		}
 	}
@@ -48,8 +48,8 @@ func (p *Placement) MainHost(u *Unit) (best *Host) {
 }
 
 // MainDomain returns the domain with most members of the unit, the first by name if they are equal, and how many it has.
-func (p *Placement) MainDomain(u *Unit) (best string, most int32) {
-	for value, n := range p.members[u] {
+func (p *Placement) MainDomain(unit *Unit) (best string, most int32) {
+	for value, n := range p.members[unit] {
 		if n > most || (n == most && value < best) {
 			best = value
 			most = n
@@ -58,44 +58,46 @@ func (p *Placement) MainDomain(u *Unit) (best string, most int32) {
 	return best, most
 }
 
-// AddedHosts returns the nodes that this plan adds.
-func (p *Placement) AddedHosts() []*Host { return p.Hosts[len(p.Machines):] }
+// NewNodes returns the nodes that this plan adds.
+func (p *Placement) NewNodes() []*Node { return p.Nodes[len(p.Machines):] }
 
-// Launchable returns how many more nodes of a pool the stock and the limits allow.
-func (p *Placement) Launchable(pl *Pool) int32 {
-	n := p.Stock[pl.Index]
-	for j, part := range pl.Uses {
+// LaunchableNodes returns how many more nodes of a pool the stock and the limits allow.
+func (p *Placement) LaunchableNodes(pool *Pool) int32 {
+	n := p.Stock[pool.Index]
+	for j, part := range pool.LimitUses {
 		if part > 0 {
-			n = min(n, int32(min(max(p.Left[j]/part+mathutil.Tiny, 0), math.MaxInt32)))
+			n = min(n, int32(min(max(p.LimitsLeft[j]/part+mathutil.Tiny, 0), math.MaxInt32)))
 		}
 	}
 	return n
 }
 
-// Interchangeable reports whether nothing ties pods of d to certain nodes of a domain, or limits their number on a node.
-func (p *Placement) Interchangeable(d *Demand) bool {
-	return !d.Unit.SameHost && !d.TiedToHost && len(d.Avoids) == 0 && len(p.TallyOf(d).Pools) == 0 && !d.Prefers()
+// FreelyPackable reports whether the need's pods may be packed by their resources alone: nothing ties them to certain nodes of a domain, or limits
+// their number on a node.
+func (p *Placement) FreelyPackable(need *Need) bool {
+	hasPoolBackoff := len(p.StateOf(need).Pools) > 0
+	return !need.Unit.SameNode && !need.TiedToNode && len(need.AntiAffinities) == 0 && !hasPoolBackoff && !need.HasScores()
 }
 
-// Open returns how many places of d on the host have no pod yet. The survey has to be complete.
-func (p *Placement) Open(h *Host, d *Demand) int32 {
-	if i := h.indexOf(d); i >= 0 {
-		return h.OpenOf(h.Loads[i])
+// OpenPlaces returns how many of the need's places on the node have no running pod yet. The running pods have to be known.
+func (p *Placement) OpenPlaces(node *Node, need *Need) int32 {
+	if i := node.indexOf(need); i >= 0 {
+		return node.OpenPlacesOf(node.PodCounts[i])
 	}
 	return 0
 }
 
-// OpenOf is Placement.Open for one of the host's loads.
-func (h *Host) OpenOf(l Load) int32 {
-	if h.Active() && !h.Leaving {
-		return max(l.Pods-l.running, 0)
+// OpenPlacesOf is like Placement.OpenPlaces, for one of the node's pod counts.
+func (node *Node) OpenPlacesOf(count PodCount) int32 {
+	if node.Active() && !node.Leaving {
+		return max(count.Pods-count.running, 0)
 	}
-	return max(l.Pods, 0)
+	return max(count.Pods, 0)
 }
 
-// DomainsWith returns in how many domains of one of its topology keys the demand has places.
-func (p *Placement) DomainsWith(d *Demand, key string) (domains int) {
-	for _, n := range p.TallyOf(d).Counts[key] {
+// DomainsWith returns in how many domains of one of its topology keys the need has places.
+func (p *Placement) DomainsWith(need *Need, key string) (domains int) {
+	for _, n := range p.StateOf(need).Counts[key] {
 		if n > 0 {
 			domains++
 		}

@@ -7,24 +7,24 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestTheRoomTreeFindsTheSameHostAsALinearSearch(t *testing.T) {
+func TestTheRoomTreeFindsTheSameNodeAsALinearSearch(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		hosts := make([]*Host, rapid.IntRange(1, 20).Draw(t, "hosts"))
-		tree := NewRoomTree(len(hosts), 2)
-		index := rapid.IntRange(0, len(hosts)-1)
+		nodes := make([]*Node, rapid.IntRange(1, 20).Draw(t, "hosts"))
+		tree := NewRoomTree(len(nodes), 2)
+		index := rapid.IntRange(0, len(nodes)-1)
 		amount := rapid.Int64Range(-2, 9)
 		for range 60 {
 			i := index.Draw(t, "changed")
-			hosts[i] = &Host{Free: Vector{amount.Draw(t, "free"), amount.Draw(t, "free")}, Marks: Marks{Leaving: amount.Draw(t, "leaving") == 5}}
-			tree.Set(i, hosts[i])
+			nodes[i] = &Node{Free: Vector{amount.Draw(t, "free"), amount.Draw(t, "free")}, Marks: Marks{Leaving: amount.Draw(t, "leaving") == 5}}
+			tree.Set(i, nodes[i])
 			from := index.Draw(t, "from")
 			request := Vector{max(1, amount.Draw(t, "request")), max(0, amount.Draw(t, "request"))}
-			skipped := slices.IndexFunc(hosts[from:], func(h *Host) bool {
-				return h != nil && !h.Leaving && h.Free[0] >= request[0] && (request[1] == 0 || h.Free[1] >= request[1])
+			skipped := slices.IndexFunc(nodes[from:], func(node *Node) bool {
+				return node != nil && !node.Leaving && node.Free[0] >= request[0] && (request[1] == 0 || node.Free[1] >= request[1])
 			})
 			want := from + skipped
 			if skipped < 0 {
-				want = len(hosts)
+				want = len(nodes)
 			}
 			if got := tree.Next(from, request); got != want {
 				t.Fatalf("from host %d on, %v fits on host %d, want %d", from, request, got, want)

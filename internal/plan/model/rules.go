@@ -13,13 +13,13 @@ import (
 // Rule counts the pods of a set in each domain of a topology key.
 type Rule struct {
 	Term
-	// Self: the pods that have the rule are in the set.
-	Self bool
+	// MatchesSelf is true if the pods that have the rule are in the set.
+	MatchesSelf bool
 	// Others are the pods of the set that have no places in the plan, by domain.
 	Others map[string]int32
-	// only is the demand of a set that has exactly one, as most have. Counting its pods needs no map.
-	only *Demand
-	// running is the result of runningIn; nil until then.
+	// only is the need of a set that has exactly one, as most have. Counting its pods needs no map.
+	only *Need
+	// running is the result of domainsWithRunningPods; nil until then.
 	running sets.Set[string]
 }
 
@@ -29,74 +29,76 @@ type Term struct {
 	Key string
 }
 
-// PodSet has the demands whose places a rule counts.
+// PodSet has the needs whose places a rule counts.
 type PodSet struct {
-	// Name is that of the roll-up, if DaemonSets may be in the set.
-	Name    string
-	Demands map[*Demand]bool
+	// Name is the set's name in the roll-up. It is set only if DaemonSets may be in the set.
+	Name  string
+	Needs map[*Need]bool
 }
 
-// Spread is a hard spread constraint.
-type Spread struct {
+// SpreadConstraint is a hard spread constraint.
+type SpreadConstraint struct {
 	Rule
 	podneeds.Spread
 }
 
-// Rules are the required rules between the pods of a demand and other pods.
+// Rules are the required rules between the pods of a need and other pods.
 type Rules struct {
-	// Spreads has the hard constraints by domain, and HostSpread the strictest combination of those by host name, or nil.
-	Spreads    []*Spread
-	HostSpread *Spread
-	// Avoids includes host ports, and the anti-affinity that other pods have to these.
-	Avoids, Joins []Rule
-	// within are the sets that have all of its pending pods.
-	within []string
-	// Counted are the terms of rules by domain, of any demand, that count its pods.
-	Counted []Term
-	// near are those of them that are no spreads. A spread has its own counts.
-	near []Term
-	// TiedToHost: a rule by host name limits or counts its pods. TiedToDomain: a rule by another topology key does.
-	TiedToHost, TiedToDomain bool
-	// onlyProvenDaemons: anti-affinity does not apply to Expected DaemonSets, as it would leave no pool.
+	// DomainSpreads has the hard spread constraints by domain. HostnameSpread is the strictest combination of those by host name, or nil.
+	DomainSpreads  []*SpreadConstraint
+	HostnameSpread *SpreadConstraint
+	// AntiAffinities includes host ports, and the anti-affinity that other pods have to these pods.
+	AntiAffinities, Affinities []Rule
+	// memberOf has the sets that contain all pending pods of the need.
+	memberOf []string
+	// CountedBy has the terms of all rules by domain that count the need's pods, also the rules of other needs.
+	CountedBy []Term
+	// affinityTerms has those of CountedBy that are no spread constraints. A spread constraint has its own counts.
+	affinityTerms []Term
+	// TiedToNode is true if a rule by host name limits or counts the pods. TiedToDomain is true if a rule by another topology key does.
+	TiedToNode, TiedToDomain bool
+	// onlyProvenDaemons is true if anti-affinity ignores Expected DaemonSets, because it would otherwise exclude all pools.
 	onlyProvenDaemons bool
 }
 
-// Ruled reports whether the pods have a required rule.
-func (r *Rules) Ruled() bool { return r.SpreadHard() || len(r.Avoids)+len(r.Joins) > 0 }
-
-// SpreadHard reports whether the pods have a spread constraint with DoNotSchedule.
-func (r *Rules) SpreadHard() bool { return len(r.Spreads) > 0 || r.HostSpread != nil }
-
-// JoinsByHost reports whether the pods have to share a node with certain others.
-func (r *Rules) JoinsByHost() bool {
-	return slices.ContainsFunc(r.Joins, func(r Rule) bool { return r.Key == HostnameKey })
+// HasOwnRules reports whether the pods have a required rule.
+func (r *Rules) HasOwnRules() bool {
+	return r.HasHardSpread() || len(r.AntiAffinities)+len(r.Affinities) > 0
 }
 
-// allSpreads returns spreads and HostSpread.
-func (r *Rules) allSpreads() []*Spread {
-	if r.HostSpread == nil {
-		return r.Spreads
+// HasHardSpread reports whether the pods have a spread constraint with DoNotSchedule.
+func (r *Rules) HasHardSpread() bool { return len(r.DomainSpreads) > 0 || r.HostnameSpread != nil }
+
+// HasHostnameAffinity reports whether the pods have to share a node with certain others.
+func (r *Rules) HasHostnameAffinity() bool {
+	return slices.ContainsFunc(r.Affinities, func(r Rule) bool { return r.Key == HostnameKey })
+}
+
+// allSpreads returns DomainSpreads, followed by HostnameSpread.
+func (r *Rules) allSpreads() []*SpreadConstraint {
+	if r.HostnameSpread == nil {
+		return r.DomainSpreads
 	}
-	return append(slices.Clip(r.Spreads), r.HostSpread)
+	return append(slices.Clip(r.DomainSpreads), r.HostnameSpread)
 }
 
-// on returns how many pods of the set the host has.
-func (r *Rule) on(h *Host) (n int32) {
-	if r.Key == HostnameKey && !h.Added() {
-		n = r.Others[h.Machine.ID]
+// podsOn returns how many pods of the set the node has.
+func (r *Rule) podsOn(node *Node) (n int32) {
+	if r.Key == HostnameKey && !node.IsNew() {
+		n = r.Others[node.Machine.ID]
 	}
 	if r.only != nil {
-		return n + h.PodsOf(r.only)
+		return n + node.PodsOf(r.only)
 	}
-	for _, l := range h.Loads {
-		if r.Demands[l.Demand] {
-			n += l.Pods
+	for _, count := range node.PodCounts {
+		if r.Needs[count.Need] {
+			n += count.Pods
 		}
 	}
 	return n
 }
 
-// relation is how the demands of a set relate to a term of the roll-up.
+// relation is how the needs of a set relate to a term of the roll-up.
 type relation int
 
 const (
@@ -108,12 +110,12 @@ const (
 	owners
 )
 
-// ruleBook resolves the names of sets to demands.
-type ruleBook struct {
-	related map[setName][]*Demand
+// ruleResolver resolves the names of sets to needs.
+type ruleResolver struct {
+	related map[setName][]*Need
 	// avoidedBy has the topology keys of all anti-affinity, by set.
 	avoidedBy map[string][]string
-	// foreign has the terms that pods outside of their set have.
+	// foreign has the terms of anti-affinity that belong to pods outside of the term's set.
 	foreign map[podneeds.PodTerm]bool
 	sets    map[setName]*PodSet
 	terms   map[Term]bool
@@ -123,108 +125,108 @@ type setName struct {
 	relation
 	name string
 	key  string // for owners
-	// headroom: the set includes it. The scheduler does not count headroom, so only the rules of headroom do.
+	// headroom is true if the set includes headroom. The scheduler does not count headroom, so only the rules of headroom do.
 	headroom bool
 }
 
-// setRules sets the rules of all demands.
-func setRules(demands []*Demand) {
-	b := ruleBook{
-		related:   map[setName][]*Demand{},
+// setRules sets the rules of all needs.
+func setRules(needs []*Need) {
+	b := ruleResolver{
+		related:   map[setName][]*Need{},
 		avoidedBy: map[string][]string{},
 		foreign:   map[podneeds.PodTerm]bool{},
 		sets:      map[setName]*PodSet{},
 		terms:     map[Term]bool{},
 	}
-	selectedBy := make([][]podneeds.Membership, len(demands))
-	for i, d := range demands {
-		selectedBy[i] = b.enter(d)
+	selectedBy := make([][]podneeds.Membership, len(needs))
+	for i, need := range needs {
+		selectedBy[i] = b.addMemberships(need)
 	}
-	for i, d := range demands {
-		b.addSpreads(d)
-		b.addTerms(d, selectedBy[i])
+	for i, need := range needs {
+		b.addSpreads(need)
+		b.addTerms(need, selectedBy[i])
 	}
-	setNear(demands)
-	for _, d := range demands {
-		slices.Sort(d.DomainKeys)
-		d.DomainKeys = slices.Compact(d.DomainKeys)
+	setAffinityTerms(needs)
+	for _, need := range needs {
+		slices.Sort(need.DomainKeys)
+		need.DomainKeys = slices.Compact(need.DomainKeys)
 	}
 }
 
-func setNear(demands []*Demand) {
+func setAffinityTerms(needs []*Need) {
 	known := map[Term]bool{}
-	for _, d := range demands {
-		for _, r := range slices.Concat(d.Avoids, d.Joins) {
+	for _, need := range needs {
+		for _, r := range slices.Concat(need.AntiAffinities, need.Affinities) {
 			if r.Key == HostnameKey || known[r.Term] {
 				continue
 			}
 			known[r.Term] = true
-			for other := range r.Demands {
-				other.near = append(other.near, r.Term)
+			for other := range r.Needs {
+				other.affinityTerms = append(other.affinityTerms, r.Term)
 			}
 		}
 	}
 }
 
-// enter records which sets have pods of d, and returns them. If the roll-up does not say otherwise, these include the sets
-// of its own hard spread constraints, and of affinity and anti-affinity to itself.
-func (b ruleBook) enter(d *Demand) []podneeds.Membership {
-	relate := func(n setName) { b.related[n] = append(b.related[n], d) }
+// addMemberships records which sets contain pods of the need, and returns them. Unless the roll-up says otherwise, the pods are in the sets of their
+// own hard spread constraints, and of their affinity and anti-affinity to themselves.
+func (b ruleResolver) addMemberships(need *Need) []podneeds.Membership {
+	relate := func(n setName) { b.related[n] = append(b.related[n], need) }
 	avoid := func(t podneeds.PodTerm) {
 		relate(setName{relation: owners, name: t.Set, key: t.TopologyKey})
 		if !slices.Contains(b.avoidedBy[t.Set], t.TopologyKey) {
 			b.avoidedBy[t.Set] = append(b.avoidedBy[t.Set], t.TopologyKey)
 		}
 	}
-	sets := slices.Clip(d.Sets)
+	sets := slices.Clip(need.Sets)
 	own := func(name string) {
 		if !slices.ContainsFunc(sets, func(m podneeds.Membership) bool { return m.Set == name }) {
-			sets = append(sets, podneeds.Membership{Set: name, Pods: d.Count, Pending: d.Pending})
+			sets = append(sets, podneeds.Membership{Set: name, Pods: need.Count, Pending: need.Pending})
 		}
 	}
-	for _, s := range d.Profile.Spread {
+	for _, s := range need.Profile.Spread {
 		if s.Set != "" && s.WhenUnsatisfiable != corev1.ScheduleAnyway {
 			own(s.Set)
 		}
 	}
-	for _, a := range d.Profile.AntiAffinity {
+	for _, a := range need.Profile.AntiAffinity {
 		own(a.Set)
 		avoid(podneeds.PodTerm(a))
 	}
-	for _, t := range d.Profile.Avoids {
+	for _, t := range need.Profile.Avoids {
 		b.foreign[t] = true
 		avoid(t)
 	}
-	for _, t := range d.Profile.Joins {
-		if joinsItself(&d.Profile) {
+	for _, t := range need.Profile.Joins {
+		if hasSelfAffinity(&need.Profile) {
 			own(t.Set)
 		}
 	}
 	for _, m := range sets {
-		if m.Pods >= d.Count {
+		if m.Pods >= need.Count {
 			relate(setName{relation: allPods, name: m.Set})
 		}
 		if m.Pods > 0 {
 			relate(setName{relation: somePods, name: m.Set})
 		}
-		if m.Pods >= d.Count || (d.Pending > 0 && m.Pending >= d.Pending) {
-			d.within = append(d.within, m.Set)
+		if m.Pods >= need.Count || (need.Pending > 0 && m.Pending >= need.Pending) {
+			need.memberOf = append(need.memberOf, m.Set)
 		}
 	}
 	return sets
 }
 
-func (b ruleBook) set(d *Demand, n setName) *PodSet {
-	demands := b.related[n]
-	n.headroom = d.Headroom > 0
+func (b ruleResolver) set(need *Need, n setName) *PodSet {
+	needs := b.related[n]
+	n.headroom = need.Headroom > 0
 	if b.sets[n] == nil {
-		s := &PodSet{Demands: make(map[*Demand]bool, len(demands))}
+		s := &PodSet{Needs: make(map[*Need]bool, len(needs))}
 		if n.relation != owners {
 			s.Name = n.name
 		}
-		for _, other := range demands {
+		for _, other := range needs {
 			if n.headroom || other.Headroom == 0 {
-				s.Demands[other] = true
+				s.Needs[other] = true
 			}
 		}
 		b.sets[n] = s
@@ -232,60 +234,62 @@ func (b ruleBook) set(d *Demand, n setName) *PodSet {
 	return b.sets[n]
 }
 
-// rule returns a rule of d, and ties the pods that it counts to their domains.
-func (b ruleBook) rule(d *Demand, t Term, others map[string]int32) Rule {
-	tie := func(d *Demand) {
+// rule returns a rule of the need, and ties the pods that it counts to their domains.
+func (b ruleResolver) rule(need *Need, t Term, others map[string]int32) Rule {
+	tie := func(need *Need) {
 		if t.Key == HostnameKey {
-			d.TiedToHost = true
+			need.TiedToNode = true
 		} else {
-			d.TiedToDomain = true
-			d.DomainKeys = append(d.DomainKeys, t.Key)
+			need.TiedToDomain = true
+			need.DomainKeys = append(need.DomainKeys, t.Key)
 		}
 	}
-	tie(d)
+	tie(need)
 	if !b.terms[t] {
 		b.terms[t] = true
-		for other := range t.Demands {
+		for other := range t.Needs {
 			tie(other)
 			if t.Key != HostnameKey {
-				other.Counted = append(other.Counted, t)
+				other.CountedBy = append(other.CountedBy, t)
 			}
 		}
 	}
-	r := Rule{Term: t, Self: t.Demands[d], Others: others}
-	if len(t.Demands) == 1 {
-		for only := range t.Demands {
+	r := Rule{Term: t, MatchesSelf: t.Needs[need], Others: others}
+	if len(t.Needs) == 1 {
+		for only := range t.Needs {
 			r.only = only
 		}
 	}
 	return r
 }
 
-func (b ruleBook) addSpreads(d *Demand) {
-	for _, c := range d.Profile.Spread {
+func (b ruleResolver) addSpreads(need *Need) {
+	for _, c := range need.Profile.Spread {
 		c.MaxSkew = max(1, c.MaxSkew)
 		if c.WhenUnsatisfiable == corev1.ScheduleAnyway {
 			continue
 		}
-		counted := &PodSet{Demands: map[*Demand]bool{d: true}}
+		counted := &PodSet{Needs: map[*Need]bool{need: true}}
 		if c.Set != "" {
-			counted = b.set(d, setName{relation: allPods, name: c.Set})
+			counted = b.set(need, setName{relation: allPods, name: c.Set})
 		}
-		switch s := (&Spread{Rule: b.rule(d, Term{PodSet: counted, Key: c.TopologyKey}, d.Elsewhere[c.TopologyKey]), Spread: c}); {
+		rule := b.rule(need, Term{PodSet: counted, Key: c.TopologyKey}, need.Elsewhere[c.TopologyKey])
+		s := &SpreadConstraint{Rule: rule, Spread: c}
+		switch {
 		case s.Key != HostnameKey:
-			d.Spreads = append(d.Spreads, s)
-		case d.HostSpread == nil:
-			d.HostSpread = s
+			need.DomainSpreads = append(need.DomainSpreads, s)
+		case need.HostnameSpread == nil:
+			need.HostnameSpread = s
 		default: // only a request without a pod can have two
-			d.HostSpread.MaxSkew = min(d.HostSpread.MaxSkew, s.MaxSkew)
-			d.HostSpread.MinDomains = max(d.HostSpread.MinDomains, s.MinDomains)
+			need.HostnameSpread.MaxSkew = min(need.HostnameSpread.MaxSkew, s.MaxSkew)
+			need.HostnameSpread.MinDomains = max(need.HostnameSpread.MinDomains, s.MinDomains)
 		}
 	}
 }
 
-// addTerms adds the affinity and anti-affinity. If a term by host name selects only some pods of a need, all of them are avoided: that
-// costs at most a node. By domain it could leave no place at all, so Need.Others counts these pods.
-func (b ruleBook) addTerms(d *Demand, selectedBy []podneeds.Membership) {
+// addTerms adds the need's affinity and anti-affinity. If a term by host name selects only some pods of another need, it avoids all of them, which
+// costs at most a node. For a term by domain that could leave no place at all, so Need.Others counts these pods instead.
+func (b ruleResolver) addTerms(need *Need, selectedBy []podneeds.Membership) {
 	var own []podneeds.PodTerm
 	avoid := func(t podneeds.PodTerm, others map[string]int32) {
 		n := setName{relation: allPods, name: t.Set}
@@ -293,34 +297,37 @@ func (b ruleBook) addTerms(d *Demand, selectedBy []podneeds.Membership) {
 			n.relation = somePods
 		}
 		own = append(own, t)
-		d.Avoids = append(d.Avoids, b.rule(d, Term{PodSet: b.set(d, n), Key: t.TopologyKey}, others))
+		need.AntiAffinities = append(need.AntiAffinities, b.rule(need, Term{PodSet: b.set(need, n), Key: t.TopologyKey}, others))
 	}
-	for _, a := range d.Profile.AntiAffinity {
-		if t := podneeds.PodTerm(a); len(d.Sets) > 0 || t.TopologyKey == HostnameKey {
-			avoid(t, d.Others[t])
+	for _, a := range need.Profile.AntiAffinity {
+		if t := podneeds.PodTerm(a); len(need.Sets) > 0 || t.TopologyKey == HostnameKey {
+			avoid(t, need.Others[t])
 		} else {
-			avoid(t, d.Elsewhere[t.TopologyKey])
+			avoid(t, need.Elsewhere[t.TopologyKey])
 		}
 	}
-	for _, t := range d.Profile.Avoids {
-		avoid(t, d.Others[t])
+	for _, t := range need.Profile.Avoids {
+		avoid(t, need.Others[t])
 	}
 	for _, m := range selectedBy {
 		for _, key := range b.avoidedBy[m.Set] {
-			selects := slices.Contains(d.within, m.Set) || (key == HostnameKey && m.Pods > 0)
-			if t := (podneeds.PodTerm{TopologyKey: key, Set: m.Set}); selects && (b.foreign[t] || !slices.Contains(own, t)) {
-				d.Avoids = append(d.Avoids, b.rule(d, Term{PodSet: b.set(d, setName{relation: owners, name: m.Set, key: key}), Key: key}, nil))
+			selects := slices.Contains(need.memberOf, m.Set) || (key == HostnameKey && m.Pods > 0)
+			t := podneeds.PodTerm{TopologyKey: key, Set: m.Set}
+			if selects && (b.foreign[t] || !slices.Contains(own, t)) {
+				others := b.set(need, setName{relation: owners, name: m.Set, key: key})
+				need.AntiAffinities = append(need.AntiAffinities, b.rule(need, Term{PodSet: others, Key: key}, nil))
 			}
 		}
 	}
-	for _, key := range mathutil.SortedKeys(d.Barred) {
+	for _, key := range mathutil.SortedKeys(need.Barred) {
 		pods := map[string]int32{}
-		for _, domain := range d.Barred[key] {
+		for _, domain := range need.Barred[key] {
 			pods[domain] = 1
 		}
-		d.Avoids = append(d.Avoids, b.rule(d, Term{PodSet: &PodSet{}, Key: key}, pods))
+		need.AntiAffinities = append(need.AntiAffinities, b.rule(need, Term{PodSet: &PodSet{}, Key: key}, pods))
 	}
-	for _, t := range d.Profile.Joins {
-		d.Joins = append(d.Joins, b.rule(d, Term{PodSet: b.set(d, setName{relation: allPods, name: t.Set}), Key: t.TopologyKey}, d.Others[t]))
+	for _, t := range need.Profile.Joins {
+		need.Affinities = append(need.Affinities, b.rule(need, Term{PodSet: b.set(need, setName{relation: allPods, name: t.Set}), Key: t.TopologyKey},
+			need.Others[t]))
 	}
 }

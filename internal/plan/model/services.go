@@ -7,105 +7,106 @@ import (
 	"github.com/drover-sh/drover/internal/plan/mathutil"
 )
 
-// A saving does not bring a service from several nodes to one. Services without a rule share a demand if their pods are equal, so the width
-// of the demand does not show that. The survey lists some replicas of each such service, and a search for savings follows these. The
-// manager enforces the rule before each eviction.
+// A consolidation must not move a service from several nodes to one. Services without a spread constraint share a need if their pods are equal, so
+// the spread of the need does not show that. The cluster therefore lists some replicas of each such service, and the search for consolidations tracks
+// these. The manager enforces the rule before each eviction.
 
 // Replica is a pod of a service without a rule. No two replicas of a service run on the same machine.
 type Replica struct {
-	Demand *Demand
+	Need *Need
 	// From is the machine that runs it.
-	From *Host
+	From *Node
 	// Service has all listed replicas of its service, this one included.
 	Service []*Replica
-	// at is its place in the plan. It is not updated if the service has two hosts without this replica.
-	at *Host
+	// at is the replica's node in the plan. It is not updated if the service has two nodes without this replica.
+	at *Node
 }
 
-// FollowReplicas reads the replicas of the survey. Until it is called, the placement has none.
-func (p *Placement) FollowReplicas() {
-	p.replicas = map[*Host][]*Replica{}
+// TrackReplicas reads the replicas that the machines run. Until it is called, the placement has none.
+//
+// It returns the last node of each service whose other replicas an earlier consolidation is moving. The pods of these nodes must not move yet,
+// because it is not known where the other replicas will run.
+func (p *Placement) TrackReplicas() (lastNodes []*Node) {
+	p.replicas = map[*Node][]*Replica{}
 	services := map[podneeds.ServiceID][]*Replica{}
-	for _, h := range p.Hosts[:len(p.Machines)] {
-		for _, id := range mathutil.SortedKeys(h.Machine.Replicas) {
-			if d := p.ByID[h.Machine.Replicas[id]]; d != nil {
-				services[id] = append(services[id], &Replica{Demand: d, From: h, at: h})
+	for _, node := range p.Nodes[:len(p.Machines)] {
+		for _, id := range mathutil.SortedKeys(node.Machine.Replicas) {
+			if need := p.ByID[node.Machine.Replicas[id]]; need != nil {
+				services[id] = append(services[id], &Replica{Need: need, From: node, at: node})
 			}
 		}
 	}
 	for _, id := range mathutil.SortedKeys(services) {
-		if service := services[id]; len(service) > 1 {
-			p.addService(service)
+		service := services[id]
+		if len(service) < 2 {
+			continue
+		}
+		for _, r := range service {
+			r.Service = service
+			p.replicas[r.From] = append(p.replicas[r.From], r)
+		}
+		if nodes := service[0].ServiceNodes(); len(nodes) == 1 {
+			lastNodes = append(lastNodes, nodes[0])
 		}
 	}
-}
-
-// addService ties the last host of a service whose other replicas an earlier saving moves, as it is not known where these will run.
-func (p *Placement) addService(service []*Replica) {
-	for _, r := range service {
-		r.Service = service
-		p.replicas[r.From] = append(p.replicas[r.From], r)
-	}
-	if hosts := service[0].ServiceHosts(); len(hosts) == 1 {
-		Assign(p, &hosts[0].Tied, true)
-	}
+	return lastNodes
 }
 
 // ReplicasFrom returns the replicas that a machine runs.
-func (p *Placement) ReplicasFrom(h *Host) []*Replica {
-	return slices.DeleteFunc(slices.Clone(p.replicas[h]), func(r *Replica) bool { return r.From != h })
+func (p *Placement) ReplicasFrom(node *Node) []*Replica {
+	return slices.DeleteFunc(slices.Clone(p.replicas[node]), func(r *Replica) bool { return r.From != node })
 }
 
-// hasPlace reports whether the replica's host still has a place for it.
-func (r *Replica) hasPlace() bool { return !r.at.Leaving && r.at.PodsOf(r.Demand) > 0 }
+// hasPlace reports whether the replica's node still has a place for it.
+func (r *Replica) hasPlace() bool { return !r.at.Leaving && r.at.PodsOf(r.Need) > 0 }
 
-// ServiceHosts returns the hosts on which replicas of the service have a place.
-func (r *Replica) ServiceHosts() (hosts []*Host) {
+// ServiceNodes returns the nodes on which replicas of the service have a place.
+func (r *Replica) ServiceNodes() (nodes []*Node) {
 	for _, other := range r.Service {
 		if other.hasPlace() {
-			hosts = Including(hosts, other.at)
+			nodes = AppendUnique(nodes, other.at)
 		}
 	}
-	return hosts
+	return nodes
 }
 
-// NeedsHost reports whether the replica has lost its place, and its service has fewer than two hosts.
-func (r *Replica) NeedsHost() bool { return !r.hasPlace() && len(r.ServiceHosts()) < 2 }
+// NeedsNode reports whether the replica has lost its place, and its service has fewer than two nodes.
+func (r *Replica) NeedsNode() bool { return !r.hasPlace() && len(r.ServiceNodes()) < 2 }
 
-// Displaced returns the replicas that had their place on a host, and now need another one.
-func (p *Placement) Displaced(h *Host) (displaced []*Replica) {
-	for _, r := range p.replicas[h] {
-		if r.at == h && r.NeedsHost() {
-			displaced = Including(displaced, r)
+// DisplacedReplicas returns the replicas that had their place on a node, and now need another one.
+func (p *Placement) DisplacedReplicas(node *Node) (displaced []*Replica) {
+	for _, r := range p.replicas[node] {
+		if r.at == node && r.NeedsNode() {
+			displaced = AppendUnique(displaced, r)
 		}
 	}
 	return displaced
 }
 
-// MoveReplica records that a replica takes one of the open places of a host.
-func (p *Placement) MoveReplica(r *Replica, to *Host) {
+// MoveReplica records that a replica takes one of the open places of a node.
+func (p *Placement) MoveReplica(r *Replica, to *Node) {
 	Assign(p, &r.at, to)
-	p.replicas[to] = Including(p.replicas[to], r) // Try does not undo this, so readers check Replica.at
+	p.replicas[to] = AppendUnique(p.replicas[to], r) // Try does not undo this, so readers check Replica.at
 }
 
-// KeepsServices guards that each service keeps two hosts. It moves the displaced replicas to the hosts that have got pods in the revision.
+// KeepsServices guards that each service keeps two nodes. It moves the displaced replicas to the nodes that have got pods in the proposal.
 func (p *Placement) KeepsServices(o Outcome) bool {
 	if len(p.replicas) == 0 {
 		return true
 	}
 	var displaced []*Replica
-	examined := map[*Host]bool{}
+	examined := map[*Node]bool{}
 	for _, c := range o.Changes {
-		if c.Pods < 0 && !examined[c.Host] {
-			examined[c.Host] = true
-			displaced = append(displaced, p.Displaced(c.Host)...)
+		if c.Pods < 0 && !examined[c.Node] {
+			examined[c.Node] = true
+			displaced = append(displaced, p.DisplacedReplicas(c.Node)...)
 		}
 	}
 	for _, r := range displaced {
-		if !r.NeedsHost() {
+		if !r.NeedsNode() {
 			continue
 		}
-		to := p.roomiestTarget(r, o)
+		to := p.bestTargetFor(r, o)
 		if to == nil {
 			return false
 		}
@@ -114,47 +115,47 @@ func (p *Placement) KeepsServices(o Outcome) bool {
 	return true
 }
 
-// roomiestTarget returns the host that has got pods like the replica, has none of its service, and has the most places that no other replica
-// takes. It returns nil if there is none.
-func (p *Placement) roomiestTarget(r *Replica, o Outcome) (best *Host) {
-	taken := r.ServiceHosts()
+// bestTargetFor returns a node that has got pods like the replica, and has no replica of its service. Of these, it takes the one with the most places
+// that no other replica takes. It returns nil if there is none.
+func (p *Placement) bestTargetFor(r *Replica, o Outcome) (best *Node) {
+	taken := r.ServiceNodes()
 	most := int32(0)
 	for _, c := range o.Changes {
-		if c.Demand != r.Demand || c.Pods <= 0 || slices.Contains(taken, c.Host) {
+		if c.Need != r.Need || c.Pods <= 0 || slices.Contains(taken, c.Node) {
 			continue
 		}
-		if places := p.Open(c.Host, r.Demand) - p.replicasMovedTo(c.Host, r.Demand); places > most {
-			best = c.Host
+		if places := p.OpenPlaces(c.Node, r.Need) - p.replicasMovedTo(c.Node, r.Need); places > most {
+			best = c.Node
 			most = places
 		}
 	}
 	return best
 }
 
-func (p *Placement) replicasMovedTo(h *Host, d *Demand) (n int32) {
-	for _, r := range p.replicas[h] {
-		if r.at == h && r.From != h && r.Demand == d {
+func (p *Placement) replicasMovedTo(node *Node, need *Need) (n int32) {
+	for _, r := range p.replicas[node] {
+		if r.at == node && r.From != node && r.Need == need {
 			n++
 		}
 	}
 	return n
 }
 
-// ServicesWithin counts the services whose replicas all have one demand, and have their places on these hosts.
-func (p *Placement) ServicesWithin(hosts []*Host) map[*Demand]int32 {
+// ServicesWithin counts the services whose replicas all have one need, and have their places on these nodes.
+func (p *Placement) ServicesWithin(nodes []*Node) map[*Need]int32 {
 	if len(p.replicas) == 0 {
 		return nil
 	}
-	within := make(map[*Host]bool, len(hosts))
-	for _, h := range hosts {
-		within[h] = true
+	within := make(map[*Node]bool, len(nodes))
+	for _, node := range nodes {
+		within[node] = true
 	}
-	services := map[*Demand]int32{}
-	for _, h := range hosts {
-		for _, r := range p.replicas[h] {
-			differs := func(other *Replica) bool { return other.Demand != r.Demand || !within[other.at] }
-			if r == r.Service[0] && r.at == h && !slices.ContainsFunc(r.Service, differs) {
-				services[r.Demand]++
+	services := map[*Need]int32{}
+	for _, node := range nodes {
+		for _, r := range p.replicas[node] {
+			differs := func(other *Replica) bool { return other.Need != r.Need || !within[other.at] }
+			if r == r.Service[0] && r.at == node && !slices.ContainsFunc(r.Service, differs) {
+				services[r.Need]++
 			}
 		}
 	}

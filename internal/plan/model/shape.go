@@ -16,7 +16,7 @@ import (
 type Shape struct {
 	*Class
 	Key string
-	// Capacity is before DaemonSets are subtracted, and room after. For certain, only DaemonSets that are not Expected are subtracted.
+	// Capacity is the node's allocatable resources. Room is what its DaemonSets leave of them. certain is what the DaemonSets leave that are not Expected.
 	Capacity, Room, certain Vector
 }
 
@@ -29,7 +29,7 @@ type Class struct {
 	Taints     []corev1.Taint
 	softTaints []corev1.Taint
 	zone       string
-	matches    []Match // a cache, by Demand.Index
+	matches    []Match // a cache, by Need.Index
 	// running and expected are the requests of its DaemonSets.
 	running, expected []Vector
 	// ports are the host ports of its DaemonSets, as sets of anti-affinity. The value is false if the DaemonSet is only Expected.
@@ -76,7 +76,7 @@ var failedChecks = [Accepted + 1]Check{
 type Shapes struct {
 	space   *ResourceSpace
 	daemons []podneeds.Daemon
-	demands int
+	needs   int
 	// keys are the label keys that a need or a DaemonSet uses. Shapes ignore all others.
 	keys    []*labelKey
 	known   map[string]*Shape
@@ -86,9 +86,9 @@ type Shapes struct {
 	onlyCertain bool
 }
 
-func newShapes(space *ResourceSpace, demands []*Demand, daemons []podneeds.Daemon, pools int) *Shapes {
+func newShapes(space *ResourceSpace, needs []*Need, daemons []podneeds.Daemon, pools int) *Shapes {
 	return &Shapes{
-		space: space, daemons: daemons, demands: len(demands), keys: labelKeys(demands, daemons),
+		space: space, daemons: daemons, needs: len(needs), keys: labelKeys(needs, daemons),
 		known: make(map[string]*Shape, pools), classes: map[string]*Class{},
 	}
 }
@@ -99,7 +99,7 @@ func (s *Shapes) Of(taints []corev1.Taint, capacity Vector, layers ...map[string
 	b := s.buffer[:0]
 	for _, key := range s.keys {
 		if v, ok := lookUp(layers, key.name); ok {
-			b = append(append(b, key.standIn(v)...), 1)
+			b = append(append(b, key.canonicalValue(v)...), 1)
 		}
 		b = append(b, 0)
 	}
@@ -116,28 +116,28 @@ func (s *Shapes) Of(taints []corev1.Taint, capacity Vector, layers ...map[string
 		b = binary.AppendVarint(b, v)
 	}
 	s.buffer = b
-	sh := s.known[string(b)]
-	if sh == nil {
-		sh = &Shape{Class: c, Key: string(b), Capacity: capacity}
-		sh.subtractDaemons()
+	shape := s.known[string(b)]
+	if shape == nil {
+		shape = &Shape{Class: c, Key: string(b), Capacity: capacity}
+		shape.subtractDaemons()
 		if s.onlyCertain {
-			sh.Room = sh.certain
+			shape.Room = shape.certain
 		}
-		s.known[sh.Key] = sh
+		s.known[shape.Key] = shape
 	}
-	return sh
+	return shape
 }
 
 // ignoreExpected gives the room of Expected DaemonSets to pods, also in shapes that are created later.
 func (s *Shapes) ignoreExpected() {
 	s.onlyCertain = true
-	for _, sh := range s.known {
-		sh.Room = sh.certain
+	for _, shape := range s.known {
+		shape.Room = shape.certain
 	}
 }
 
 func (s *Shapes) newClass(labels map[string]string, taints []corev1.Taint) *Class {
-	c := &Class{Index: len(s.classes), Labels: labels, Taints: taints, zone: labels[corev1.LabelTopologyZone], matches: make([]Match, s.demands),
+	c := &Class{Index: len(s.classes), Labels: labels, Taints: taints, zone: labels[corev1.LabelTopologyZone], matches: make([]Match, s.needs),
 		ports: map[string]bool{}}
 	c.softTaints = softTaintsIn(taints)
 	for _, d := range s.daemons {
@@ -162,76 +162,77 @@ func (s *Shapes) newClass(labels map[string]string, taints []corev1.Taint) *Clas
 
 // subtractDaemons sets the shape's room. DaemonSets that are only Expected get at most half of a node, the smallest first,
 // as a quota may refuse their pods.
-func (sh *Shape) subtractDaemons() {
-	sh.certain = slices.Clone(sh.Capacity)
-	for _, request := range sh.running {
-		sh.certain.subtract(request)
+func (shape *Shape) subtractDaemons() {
+	shape.certain = slices.Clone(shape.Capacity)
+	for _, request := range shape.running {
+		shape.certain.subtract(request)
 	}
-	sh.Room = sh.certain
-	if len(sh.expected) == 0 {
+	shape.Room = shape.certain
+	if len(shape.expected) == 0 {
 		return
 	}
-	sh.Room = slices.Clone(sh.certain)
-	half := slices.Clone(sh.Capacity)
+	shape.Room = slices.Clone(shape.certain)
+	half := slices.Clone(shape.Capacity)
 	for i := range half {
 		half[i] /= 2
 	}
 	smallestFirst := func(a, b Vector) int {
-		return cmp.Or(cmp.Compare(size(a, sh.Capacity), size(b, sh.Capacity)), slices.Compare(a, b))
+		return cmp.Or(cmp.Compare(size(a, shape.Capacity), size(b, shape.Capacity)), slices.Compare(a, b))
 	}
-	for _, request := range slices.SortedFunc(slices.Values(sh.expected), smallestFirst) {
+	for _, request := range slices.SortedFunc(slices.Values(shape.expected), smallestFirst) {
 		if request.Within(half) {
 			half.subtract(request)
-			sh.Room.subtract(request)
+			shape.Room.subtract(request)
 		}
 	}
 }
 
-// AcceptsPods reports whether labels, taints and exclusions allow new pods of d. Searches use it to skip shapes before they call Admits.
-func (sh *Shape) AcceptsPods(d *Demand) bool { return sh.Match(d) >= Accepted }
+// AcceptsPods reports whether labels, taints and exclusions allow new pods of the need. Searches use it to skip shapes before they call Admits.
+func (shape *Shape) AcceptsPods(need *Need) bool { return shape.Match(need) >= Accepted }
 
-// Match returns how the labels and taints of the nodes suit pods of d.
-func (sh *Shape) Match(d *Demand) Match {
-	if m := sh.matches[d.Index]; m != NotComputed {
+// Match returns how the labels and taints of the nodes suit pods of the need.
+func (shape *Shape) Match(need *Need) Match {
+	if m := shape.matches[need.Index]; m != NotComputed {
 		return m
 	}
-	return sh.computeMatch(d)
+	return shape.computeMatch(need)
 }
 
-func (sh *Shape) computeMatch(d *Demand) Match {
-	switch m := &sh.matches[d.Index]; {
-	case !d.Profile.MatchesLabels(sh.Labels):
+func (shape *Shape) computeMatch(need *Need) Match {
+	m := &shape.matches[need.Index]
+	switch {
+	case !need.Profile.MatchesLabels(shape.Labels):
 		*m = LacksLabels
-	case !podneeds.Tolerates(d.Profile.Tolerations, sh.Taints):
+	case !podneeds.Tolerates(need.Profile.Tolerations, shape.Taints):
 		*m = HasTaint
-	case !sh.hasKeys(d):
+	case !shape.hasKeys(need):
 		*m = LacksTopologyKeys
-	case sh.refuses(d):
+	case shape.isExcluded(need):
 		*m = Refused
 	default:
-		*m = d.matchOfAccepted(sh.Class)
+		*m = need.matchOfAccepted(shape.Class)
 	}
-	return sh.matches[d.Index]
+	return shape.matches[need.Index]
 }
 
-func (sh *Shape) hasKeys(d *Demand) bool {
-	return sh.hasSpreadKeys(d) && !slices.ContainsFunc(d.Unit.Same, func(r capacity.Requirement) bool {
-		v, ok := sh.Labels[r.Key]
+func (shape *Shape) hasKeys(need *Need) bool {
+	return shape.hasSpreadKeys(need) && !slices.ContainsFunc(need.Unit.SameDomain, func(r capacity.Requirement) bool {
+		v, ok := shape.Labels[r.Key]
 		return !ok || (len(r.Values) > 0 && !slices.Contains(r.Values, v))
 	})
 }
 
-// refuses reports whether the scheduler has said that it rejects such nodes for pods of d.
-func (sh *Shape) refuses(d *Demand) bool {
-	return slices.ContainsFunc(d.Profile.Exclusions, func(r podneeds.Exclusion) bool {
-		return (len(r.Offerings) == 0 || slices.Contains(r.Offerings, sh.Labels[offeringKey])) && capacity.MatchesAll(r.Requirements, sh.Labels)
+// isExcluded reports whether the scheduler has said that it rejects such nodes for pods of the need.
+func (shape *Shape) isExcluded(need *Need) bool {
+	return slices.ContainsFunc(need.Profile.Exclusions, func(r podneeds.Exclusion) bool {
+		return (len(r.Offerings) == 0 || slices.Contains(r.Offerings, shape.Labels[offeringKey])) && capacity.MatchesAll(r.Requirements, shape.Labels)
 	})
 }
 
-// portUsers reports which DaemonSets use a host port that pods of d need: one that certainly runs, or an Expected one.
-func (sh *Shape) portUsers(d *Demand) (certain, expected bool) {
-	for _, a := range d.Profile.AntiAffinity {
-		if runs, has := sh.ports[a.Set]; has && a.TopologyKey == HostnameKey {
+// portUsers reports which DaemonSets use a host port that pods of the need need: one that certainly runs, or an Expected one.
+func (shape *Shape) portUsers(need *Need) (certain, expected bool) {
+	for _, a := range need.Profile.AntiAffinity {
+		if runs, has := shape.ports[a.Set]; has && a.TopologyKey == HostnameKey {
 			certain = certain || runs
 			expected = expected || !runs
 		}
@@ -239,13 +240,13 @@ func (sh *Shape) portUsers(d *Demand) (certain, expected bool) {
 	return certain, expected
 }
 
-// Together returns the shape's values of the topology keys that the unit has to share; empty if there are none.
-func (sh *Shape) Together(u *Unit) (values string) {
-	if len(u.Same) == 1 {
-		return sh.Labels[u.Same[0].Key]
+// DomainFor returns the shape's values of the topology keys that the unit has to share; empty if there are none.
+func (shape *Shape) DomainFor(unit *Unit) (values string) {
+	if len(unit.SameDomain) == 1 {
+		return shape.Labels[unit.SameDomain[0].Key]
 	}
-	for _, r := range u.Same {
-		values += sh.Labels[r.Key] + "\x00"
+	for _, r := range unit.SameDomain {
+		values += shape.Labels[r.Key] + "\x00"
 	}
 	return values
 }

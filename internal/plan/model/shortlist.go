@@ -18,17 +18,18 @@ const (
 //
 // NodePools give thousands of pools. A fixed number of the cheapest ones would lose the only type that some pod can use.
 func shortlist(all []*Pool) []*Pool {
-	type kin struct {
+	type peers struct {
 		class  *Class
-		menu   *Menu
+		menu   *LabelOptions
 		domain string
 		tier   int
 	}
-	groups := map[kin][]*Pool{}
+	groups := map[peers][]*Pool{}
 	covered := make([]bool, len(all))
-	for _, pl := range all {
-		if k := (kin{class: pl.Shape.Class, menu: pl.Menu, domain: pl.Domain, tier: pl.Tier}); pl.Occupied == nil {
-			groups[k] = append(groups[k], pl)
+	for _, pool := range all {
+		if pool.Occupied == nil {
+			k := peers{class: pool.Shape.Class, menu: pool.LabelOptions, domain: pool.Domain, tier: pool.Tier}
+			groups[k] = append(groups[k], pool)
 		}
 	}
 	for _, group := range groups {
@@ -36,17 +37,17 @@ func shortlist(all []*Pool) []*Pool {
 			continue
 		}
 		slices.SortFunc(group, CheapestFirst)
-		var kept []*Pool // the dearest first, as it is most likely to have the room
-		for _, pl := range group {
-			if i := slices.IndexFunc(kept, func(other *Pool) bool { return MayCover(other, pl) }); i >= 0 {
-				kept[i].covers = append(kept[i].covers, pl)
-				covered[pl.Index] = true
+		var kept []*Pool // the most expensive first, as it is most likely to have the room
+		for _, pool := range group {
+			if i := slices.IndexFunc(kept, func(other *Pool) bool { return MayCover(other, pool) }); i >= 0 {
+				kept[i].covers = append(kept[i].covers, pool)
+				covered[pool.Index] = true
 			} else {
-				kept = slices.Insert(kept, 0, pl)
+				kept = slices.Insert(kept, 0, pool)
 			}
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(all), func(pl *Pool) bool { return covered[pl.Index] })
+	return slices.DeleteFunc(slices.Clone(all), func(pool *Pool) bool { return covered[pool.Index] })
 }
 
 // CheapestFirst sorts pools by cost, then by name.
@@ -59,38 +60,39 @@ func CheapestFirst(a, b *Pool) int {
 
 // MayCover reports whether a has at least the room of b, and is not likely to run out before it.
 func MayCover(a, b *Pool) bool {
-	return UsesOnlyLimitsOf(a, b) && b.Shape.Room.Within(a.Shape.Room) && b.Shape.certain.Within(a.Shape.certain) && a.Available >= min(b.Available, AmpleStock)
+	hasRoom := b.Shape.Room.Within(a.Shape.Room) && b.Shape.certain.Within(a.Shape.certain)
+	return hasRoom && a.Available >= min(b.Available, AmpleStock) && UsesOnlyLimitsOf(a, b)
 }
 
 // UsesOnlyLimitsOf reports whether each limit that counts the nodes of a also counts those of b.
 func UsesOnlyLimitsOf(a, b *Pool) bool {
-	for j, part := range a.Uses {
-		if part > 0 && b.Uses[j] == 0 {
+	for j, part := range a.LimitUses {
+		if part > 0 && b.LimitUses[j] == 0 {
 			return false
 		}
 	}
 	return true
 }
 
-// LaunchablePools returns the pools with stock that a search for nodes for the loads has to examine. Covered pools are among them if the
-// pool that covers them has run out, or if the scheduler has refused nodes for the pods.
-func (p *Placement) LaunchablePools(loads ...Load) iter.Seq[*Pool] {
+// LaunchablePools returns the pools with stock that a search for nodes for some pods has to examine. It includes a pool outside of the shortlist if
+// the pool that covers it has run out, or if the pods have a back-off.
+func (p *Placement) LaunchablePools(counts ...PodCount) iter.Seq[*Pool] {
 	return func(yield func(*Pool) bool) {
-		doubts := slices.ContainsFunc(loads, func(l Load) bool { return p.TallyOf(l.Demand).Doubts() })
-		for _, pl := range p.Pools {
-			if pl.Choice != nil && !pl.Choice.WantedBy(loads) {
+		hasBackoff := slices.ContainsFunc(counts, func(count PodCount) bool { return p.StateOf(count.Need).HasBackoff() })
+		for _, pool := range p.Shortlist {
+			if pool.Choice != nil && !pool.Choice.WantedBy(counts) {
 				continue
 			}
-			open := p.Launchable(pl) > 0
-			if open && !yield(pl) {
+			open := p.LaunchableNodes(pool) > 0
+			if open && !yield(pool) {
 				return
 			}
-			if open && !doubts {
+			if open && !hasBackoff {
 				continue
 			}
-			for _, other := range pl.covers {
-				other = pl.Choice.Apply(other)
-				if p.Launchable(other) > 0 && !yield(other) {
+			for _, other := range pool.covers {
+				other = pool.Choice.Apply(other)
+				if p.LaunchableNodes(other) > 0 && !yield(other) {
 					return
 				}
 			}
@@ -98,20 +100,20 @@ func (p *Placement) LaunchablePools(loads ...Load) iter.Seq[*Pool] {
 	}
 }
 
-// AcceptingPools returns all pools whose labels and taints accept one of the demands, with or without stock. Each has at most one choice.
-func (p *Problem) AcceptingPools(demands ...*Demand) iter.Seq[*Pool] {
+// AcceptingPools returns all pools whose labels and taints accept one of the needs, with or without stock. Each has at most one choice.
+func (p *Problem) AcceptingPools(needs ...*Need) iter.Seq[*Pool] {
 	return func(yield func(*Pool) bool) {
 		seen := make([]bool, len(p.AllPools))
-		for _, pl := range p.Pools {
-			if seen[pl.Index] || !slices.ContainsFunc(demands, pl.Shape.AcceptsPods) {
+		for _, pool := range p.Shortlist {
+			if seen[pool.Index] || !slices.ContainsFunc(needs, pool.Shape.AcceptsPods) {
 				continue
 			}
-			seen[pl.Index] = true
-			if !yield(pl) {
+			seen[pool.Index] = true
+			if !yield(pool) {
 				return
 			}
-			for _, other := range pl.covers {
-				if !yield(pl.Choice.Apply(other)) {
+			for _, other := range pool.covers {
+				if !yield(pool.Choice.Apply(other)) {
 					return
 				}
 			}
@@ -124,21 +126,22 @@ type family struct {
 	interchangeable, domain string
 	weight                  int32
 	prepaid                 bool
-	menu                    *Menu
+	options                 *LabelOptions
 }
 
-func familyOf(pl *Pool) family {
-	return family{interchangeable: pl.Offering.Interchangeable, domain: pl.Domain, weight: pl.Offering.Weight, prepaid: pl.Prepaid, menu: pl.Menu}
+func familyOf(pool *Pool) family {
+	return family{interchangeable: pool.Offering.Interchangeable, domain: pool.Domain, weight: pool.Offering.Weight, prepaid: pool.Prepaid,
+		options: pool.LabelOptions}
 }
 
-// Relatives returns the pools of a pool's family, the cheapest first.
-func (p *Problem) Relatives(of *Pool) []*Pool {
+// InterchangeablePools returns the pools of a pool's family, the cheapest first.
+func (p *Problem) InterchangeablePools(of *Pool) []*Pool {
 	f := familyOf(of)
 	list, known := p.families[f]
 	if !known && f.interchangeable != "" {
-		for _, pl := range p.AllPools {
-			if pl.Occupied == nil && familyOf(pl) == f {
-				list = append(list, pl)
+		for _, pool := range p.AllPools {
+			if pool.Occupied == nil && familyOf(pool) == f {
+				list = append(list, pool)
 			}
 		}
 		slices.SortFunc(list, CheapestFirst)

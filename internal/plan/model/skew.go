@@ -10,197 +10,206 @@ import (
 	"github.com/drover-sh/drover/internal/plan/mathutil"
 )
 
-// Skew is the state of a hard spread constraint of a demand, as the scheduler will see it when all hosts have nodes. It is a copy:
+// Skew is the state of a hard spread constraint of a need, as the scheduler will see it when all nodes have nodes. It is a copy:
 // it does not follow the placement.
 type Skew struct {
-	*Spread
-	owner *Demand
-	// Pods counts the pods in each domain. By host name, it has only the nodes that the autoscaler does not own, and Hosts has the others.
-	// Hosts ends early if the pods are too few to reach all of its entries, as further hosts would not change the floor.
+	*SpreadConstraint
+	owner *Need
+	// Pods counts the pods in each domain. By host name, it has only the nodes that the autoscaler does not own, and Nodes has the others. Nodes
+	// leaves out further nodes once there are more than the pods could fill, because these would not change the global minimum.
 	Pods  map[string]int32
-	Hosts []*Host
-	// Floor is the fewest pods in a domain. As for the scheduler, it is 0 if there are fewer domains than LeastDomains.
-	Floor        int32
-	LeastDomains int
+	Nodes []*Node
+	// GlobalMin is the fewest pods in a domain. As in the scheduler, it is 0 if there are fewer domains than RequiredDomains.
+	GlobalMin       int32
+	RequiredDomains int
 }
 
-// NewSkews returns the states of the demand's spreads, in the order of allSpreads.
-func (p *Placement) NewSkews(d *Demand) (skews []*Skew) {
-	for _, s := range d.allSpreads() {
-		k := &Skew{Spread: s, owner: d, Pods: make(map[string]int32, len(s.Others)), LeastDomains: int(s.MinDomains)}
-		maps.Copy(k.Pods, s.Others)
+// NewSkews returns the states of the need's spreads, in the order of allSpreads.
+func (p *Placement) NewSkews(need *Need) (skews []*Skew) {
+	for _, s := range need.allSpreads() {
+		skew := &Skew{SpreadConstraint: s, owner: need, Pods: make(map[string]int32, len(s.Others)), RequiredDomains: int(s.MinDomains)}
+		maps.Copy(skew.Pods, s.Others)
 		if s.Key == HostnameKey {
-			k.addHosts(p)
+			skew.addNodes(p)
 		} else {
-			k.addDomains(p)
+			skew.addDomains(p)
 		}
-		k.addReplaced(p.Replaced, p.BeforeDrains)
-		k.SetFloor()
-		skews = append(skews, k)
+		skew.addReplaced(p.Replaced, p.BeforeDrains)
+		skew.UpdateGlobalMin()
+		skews = append(skews, skew)
 	}
 	return skews
 }
 
-// addHosts adds the domains of a constraint by host name.
-func (k *Skew) addHosts(p *Placement) {
-	enough := len(k.Others) + max(1, k.LeastDomains)
-	for d := range k.Demands {
-		enough += int(d.Count) + p.CountHosts(d)
+// addNodes adds the domains of a constraint by host name.
+func (skew *Skew) addNodes(p *Placement) {
+	enough := len(skew.Others) + max(1, skew.RequiredDomains)
+	for need := range skew.Needs {
+		enough += int(need.Count) + p.CountNodes(need)
 	}
-	k.Hosts = make([]*Host, 0, min(enough, len(p.Hosts))+1) // one for AddHost
+	skew.Nodes = make([]*Node, 0, min(enough, len(p.Nodes))+1) // one for AddNode
 	var last *Class
-	counts := false
-	for _, h := range p.Hosts {
-		if len(k.Hosts) == enough {
+	isCounted := false
+	for _, node := range p.Nodes {
+		if len(skew.Nodes) == enough {
 			return
 		}
-		if !h.Added() && len(k.Pods) > 0 {
-			delete(k.Pods, h.Machine.ID)
+		if !node.IsNew() && len(skew.Pods) > 0 {
+			delete(skew.Pods, node.Machine.ID)
 		}
-		if h.Shape.Class != last {
-			last = h.Shape.Class
-			counts = k.counts(h.Shape)
+		if node.Shape.Class != last {
+			last = node.Shape.Class
+			isCounted = skew.countsShape(node.Shape)
 		}
-		// A drained node counts until it is gone. By host name that holds pods back only for a moment, and is worth no launch.
+		// The scheduler counts a drained node until it is gone. By host name, that delays pods only for a moment, which justifies no launch.
 		switch {
-		case !counts:
-		case p.BeforeDrains && k.countsBeforeDrain(h):
-			k.addRunning(h.Machine, h.Shape.Labels)
-		case h.Reclaiming() && k.on(h) == 0, k.ignores(h):
+		case !isCounted:
+		case p.BeforeDrains && skew.countsBeforeDrain(node):
+			skew.addRunning(node.Machine, node.Shape.Labels)
+		case node.Reclaiming() && skew.podsOn(node) == 0, skew.ignores(node):
 		default:
-			k.Hosts = append(k.Hosts, h)
+			skew.Nodes = append(skew.Nodes, node)
 		}
 	}
 }
 
-// addDomains adds the domains of a constraint by another key. The hosts of a class are in the same domain.
-func (k *Skew) addDomains(p *Placement) {
-	shelves := p.index.members()
-	pods := make([]int32, len(shelves))
-	for d := range k.Demands {
-		for _, e := range p.TallyOf(d).places {
-			if !k.ignores(e.host) {
-				pods[e.shelf] += e.pods
+// addDomains adds the domains of a constraint by another key. The nodes of a class are in the same domain.
+func (skew *Skew) addDomains(p *Placement) {
+	classes := p.index.members()
+	pods := make([]int32, len(classes))
+	for need := range skew.Needs {
+		for _, e := range p.StateOf(need).places {
+			if !skew.ignores(e.node) {
+				pods[e.class] += e.pods
 			}
 		}
 	}
-	for _, h := range p.Static { // they are on no shelf
-		if n := pods[h.entry.shelf.number]; n > 0 && k.counts(h.Shape) {
-			k.Pods[h.Shape.Labels[k.Key]] += n
+	for _, node := range p.Static { // the index does not list them
+		if n := pods[node.entry.class.number]; n > 0 && skew.countsShape(node.Shape) {
+			skew.Pods[node.Shape.Labels[skew.Key]] += n
 		}
 	}
-	countsEmpty := func(h *Host) bool { return !k.ignores(h) && (!h.Reclaiming() || (!k.HonorTaints && !h.Added())) }
-	for i, s := range shelves {
-		if len(s.hosts) == 0 || !k.counts(s.hosts[0].Shape) {
+	countsEmpty := func(node *Node) bool {
+		return !skew.ignores(node) && (!node.Reclaiming() || (!skew.HonorTaints && !node.IsNew()))
+	}
+	for i, class := range classes {
+		if len(class.nodes) == 0 || !skew.countsShape(class.nodes[0].Shape) {
 			continue
 		}
-		labels := s.hosts[0].Shape.Labels
-		if pods[i] > 0 || slices.ContainsFunc(s.hosts, countsEmpty) {
-			k.Pods[labels[k.Key]] += pods[i]
+		labels := class.nodes[0].Shape.Labels
+		if pods[i] > 0 || slices.ContainsFunc(class.nodes, countsEmpty) {
+			skew.Pods[labels[skew.Key]] += pods[i]
 		}
 		if !p.BeforeDrains {
 			continue
 		}
-		for _, h := range s.hosts {
-			if k.countsBeforeDrain(h) {
-				k.addRunning(h.Machine, labels)
+		for _, node := range class.nodes {
+			if skew.countsBeforeDrain(node) {
+				skew.addRunning(node.Machine, labels)
 			}
 		}
 	}
 }
 
-// ignores reports whether the constraint leaves out the host because of the taint that an unschedulable node has.
-func (k *Skew) ignores(h *Host) bool { return k.HonorTaints && h.Unschedulable() }
+// ignores reports whether the constraint leaves out the node because of the taint that an unschedulable node has.
+func (skew *Skew) ignores(node *Node) bool { return skew.HonorTaints && node.Unschedulable() }
 
-// countsBeforeDrain reports whether the host is being vacated, and counts with the pods that still run there.
-func (k *Skew) countsBeforeDrain(h *Host) bool { return h.Vacating() && (!k.HonorTaints || h.Active()) }
+// countsBeforeDrain reports whether the node is being vacated, and counts with the pods that still run there.
+func (skew *Skew) countsBeforeDrain(node *Node) bool {
+	return node.Vacating() && (!skew.HonorTaints || node.Active())
+}
 
-// addReplaced adds the domains of replaced machines that have pods of the owner. The scheduler counts them until the last pod has left.
-// By host name, a machine counts as the drain sees it at the next eviction, so nodes are launched as the drain advances. If they all existed
-// from the start, each pod would need its own.
-func (k *Skew) addReplaced(replaced []Machine, beforeDrains bool) {
+// addReplaced adds the domains of replaced machines that have pods of the owner. The scheduler counts them until the last pod has left. By host name,
+// a machine counts with the pods that it has after the next eviction, so nodes are launched as the drain advances. If all new nodes existed from the
+// start, each pod would need its own.
+func (skew *Skew) addReplaced(replaced []Machine, beforeDrains bool) {
 	for i := range replaced {
 		m := &replaced[i]
 		switch {
-		case k.HonorTaints || m.Running[k.owner.ID] == 0:
+		case skew.HonorTaints || m.Running[skew.owner.ID] == 0:
 		case beforeDrains:
-			k.addRunning(m, m.Labels)
-		case k.Key == HostnameKey:
-			k.Pods[m.ID] = m.Running[k.owner.ID] - 1
+			skew.addRunning(m, m.Labels)
+		case skew.Key == HostnameKey:
+			skew.Pods[m.ID] = m.Running[skew.owner.ID] - 1
 		default:
-			k.Pods[m.Labels[k.Key]] += 0
+			skew.Pods[m.Labels[skew.Key]] += 0
 		}
 	}
 }
 
 // addRunning counts a machine with the owner's pods that run there.
-func (k *Skew) addRunning(m *Machine, labels map[string]string) {
-	domain := labels[k.Key]
-	if k.Key == HostnameKey {
+func (skew *Skew) addRunning(m *Machine, labels map[string]string) {
+	domain := labels[skew.Key]
+	if skew.Key == HostnameKey {
 		domain = m.ID
 	}
 	pods := int32(0)
-	if k.Self {
-		pods = m.Running[k.owner.ID]
+	if skew.MatchesSelf {
+		pods = m.Running[skew.owner.ID]
 	}
-	k.Pods[domain] += pods
+	skew.Pods[domain] += pods
 }
 
-// counts reports whether the constraint counts nodes of the shape. That does not depend on their size.
-func (k *Skew) counts(sh *Shape) bool {
-	d := k.owner
-	selects := func(set []capacity.Requirement) bool { return capacity.MatchesAll(set, sh.Labels) }
-	return sh.AcceptsPods(d) || (sh.hasSpreadKeys(d) && (!k.HonorTaints || podneeds.Tolerates(d.Profile.Tolerations, sh.Taints)) &&
-		(k.IgnoreAffinity || d.Profile.MatchesLabels(sh.Labels) || slices.ContainsFunc(d.NodeAffinity, selects)))
+// countsShape reports whether the constraint counts nodes of the shape. That does not depend on their size.
+func (skew *Skew) countsShape(shape *Shape) bool {
+	need := skew.owner
+	if shape.AcceptsPods(need) {
+		return true
+	}
+	if !shape.hasSpreadKeys(need) || (skew.HonorTaints && !podneeds.Tolerates(need.Profile.Tolerations, shape.Taints)) {
+		return false
+	}
+	selects := func(set []capacity.Requirement) bool { return capacity.MatchesAll(set, shape.Labels) }
+	return skew.IgnoreAffinity || need.Profile.MatchesLabels(shape.Labels) || slices.ContainsFunc(need.NodeAffinity, selects)
 }
 
-// Domains returns how many domains the constraint counts. By host name, it is exact only below LeastDomains.
-func (k *Skew) Domains() int { return len(k.Pods) + len(k.Hosts) }
+// Domains returns how many domains the constraint counts. By host name, it is exact only below RequiredDomains.
+func (skew *Skew) Domains() int { return len(skew.Pods) + len(skew.Nodes) }
 
-// AddHost lets a constraint by host name count a further host.
-func (k *Skew) AddHost(h *Host) {
-	k.Hosts = append(k.Hosts, h)
-	k.SetFloor()
+// AddNode lets a constraint by host name count a further node.
+func (skew *Skew) AddNode(node *Node) {
+	skew.Nodes = append(skew.Nodes, node)
+	skew.UpdateGlobalMin()
 }
 
-// Least returns the fewest pods in a domain; math.MaxInt32 if there is no domain.
-func (k *Skew) Least() int32 {
+// FewestPods returns the fewest pods in a domain; math.MaxInt32 if there is no domain.
+func (skew *Skew) FewestPods() int32 {
 	least := int32(math.MaxInt32)
-	for _, n := range k.Pods {
+	for _, n := range skew.Pods {
 		least = min(least, n)
 	}
-	for _, h := range k.Hosts {
+	for _, node := range skew.Nodes {
 		if least <= 0 {
 			break
 		}
-		least = min(least, k.on(h))
+		least = min(least, skew.podsOn(node))
 	}
 	return least
 }
 
-// SetFloor updates the floor, and reports whether it has changed.
-func (k *Skew) SetFloor() bool {
-	before := k.Floor
-	k.Floor = 0
-	if k.Domains() >= max(1, k.LeastDomains) {
-		k.Floor = k.Least()
+// UpdateGlobalMin updates GlobalMin, and reports whether it has changed.
+func (skew *Skew) UpdateGlobalMin() bool {
+	before := skew.GlobalMin
+	skew.GlobalMin = 0
+	if skew.Domains() >= max(1, skew.RequiredDomains) {
+		skew.GlobalMin = skew.FewestPods()
 	}
-	return k.Floor != before
+	return skew.GlobalMin != before
 }
 
-// at returns the pods in the domain of the host.
-func (k *Skew) at(h *Host) int32 {
-	if k.Key == HostnameKey {
-		return k.on(h)
+// podsInDomainOf returns the pods in the domain of the node.
+func (skew *Skew) podsInDomainOf(node *Node) int32 {
+	if skew.Key == HostnameKey {
+		return skew.podsOn(node)
 	}
-	return k.Pods[h.Shape.Labels[k.Key]]
+	return skew.Pods[node.Shape.Labels[skew.Key]]
 }
 
 // Slack returns how many more pods a domain that has this many may get. It is negative if it has too many.
-func (k *Skew) Slack(pods int32) int32 {
-	n := mathutil.Saturate(int64(k.Floor) + int64(k.MaxSkew) - int64(pods))
+func (skew *Skew) Slack(pods int32) int32 {
+	n := mathutil.Saturate(int64(skew.GlobalMin) + int64(skew.MaxSkew) - int64(pods))
 	switch {
-	case k.Self:
+	case skew.MatchesSelf:
 		return n
 	case n >= 0: // the pods do not change the count
 		return math.MaxInt32
@@ -208,28 +217,32 @@ func (k *Skew) Slack(pods int32) int32 {
 	return -math.MaxInt32
 }
 
-// slackOn returns how many more pods all constraints allow on the host.
-func slackOn(h *Host, skews []*Skew) int32 {
+// slackOn returns how many more pods all constraints allow on the node.
+func slackOn(node *Node, skews []*Skew) int32 {
 	n := int32(math.MaxInt32)
-	for _, k := range skews {
-		n = min(n, k.Slack(k.at(h)))
+	for _, skew := range skews {
+		n = min(n, skew.Slack(skew.podsInDomainOf(node)))
 	}
 	return n
 }
 
-// Follow updates the constraints after pods were placed on a host or removed.
-func Follow(skews []*Skew, e HostLoad) {
-	for _, k := range skews {
-		if k.Demands[e.Demand] && k.counts(e.Host.Shape) {
-			if k.Key != HostnameKey {
-				k.Pods[e.Host.Shape.Labels[k.Key]] += e.Pods
+// UpdateSkews updates the constraints after pods were placed on a node or removed.
+func UpdateSkews(skews []*Skew, entry PodsOnNode) {
+	for _, skew := range skews {
+		if skew.Needs[entry.Need] && skew.countsShape(entry.Node.Shape) {
+			if skew.Key != HostnameKey {
+				skew.Pods[entry.Node.Shape.Labels[skew.Key]] += entry.Pods
 			}
-			k.SetFloor()
+			skew.UpdateGlobalMin()
 		}
 	}
 }
 
-// hasSpreadKeys reports whether the nodes have the topology keys of all hard spread constraints of d. The scheduler ignores other nodes.
-func (sh *Shape) hasSpreadKeys(d *Demand) bool {
-	return !slices.ContainsFunc(d.Spreads, func(s *Spread) bool { _, labelled := sh.Labels[s.Key]; return !labelled })
+// hasSpreadKeys reports whether the nodes have the topology keys of all hard spread constraints of the need. The scheduler ignores other nodes.
+func (shape *Shape) hasSpreadKeys(need *Need) bool {
+	lacksKey := func(s *SpreadConstraint) bool {
+		_, labelled := shape.Labels[s.Key]
+		return !labelled
+	}
+	return !slices.ContainsFunc(need.DomainSpreads, lacksKey)
 }

@@ -6,44 +6,44 @@ import (
 	"github.com/drover-sh/drover/internal/plan/mathutil"
 )
 
-// SpotLimits are how many running pods a saving may put on one new spot node: two thirds of each demand and of the cluster, unless a node has
+// SpotLimits are how many running pods a consolidation may put on one new spot node: two thirds of each need and of the cluster, unless a node has
 // more already. One interruption would otherwise stop pods that ran apart.
 type SpotLimits struct {
-	// Of is indexed by Demand.Index. It is nil if no spot node is offered.
+	// Of is indexed by Need.Index. It is nil if no spot node is offered.
 	Of  []int32
 	All int32
 }
 
 // SpotLimits returns the limits for the present places.
 func (p *Placement) SpotLimits() (limits SpotLimits) {
-	if !slices.ContainsFunc(p.AllPools, func(pl *Pool) bool { return pl.Offering.Spot }) {
+	if !slices.ContainsFunc(p.AllPools, func(pool *Pool) bool { return pool.Offering.Spot }) {
 		return limits
 	}
 	twoThirds := func(pods int64) int32 { return mathutil.Saturate(2 * pods / 3) }
-	limits.All = twoThirds(TotalPods(p.Hosts))
-	for _, d := range p.Demands {
-		limits.Of = append(limits.Of, twoThirds(int64(d.Count)))
+	limits.All = twoThirds(TotalPods(p.Nodes))
+	for _, need := range p.Needs {
+		limits.Of = append(limits.Of, twoThirds(int64(need.Count)))
 	}
-	for _, h := range p.Hosts {
-		limits.All = max(limits.All, mathutil.Saturate(h.Pods))
-		for _, l := range h.Loads {
-			limits.Of[l.Demand.Index] = max(limits.Of[l.Demand.Index], l.Pods)
+	for _, node := range p.Nodes {
+		limits.All = max(limits.All, mathutil.Saturate(node.Pods))
+		for _, count := range node.PodCounts {
+			limits.Of[count.Need.Index] = max(limits.Of[count.Need.Index], count.Pods)
 		}
 	}
 	return limits
 }
 
-// Allow reports whether no spot node among the hosts exceeds the limits.
-func (s SpotLimits) Allow(hosts []*Host) bool {
-	tooMany := func(l Load) bool { return l.Pods > s.Of[l.Demand.Index] }
-	exceeds := func(h *Host) bool {
-		return h.Spot() && (h.Pods > int64(s.All) || slices.ContainsFunc(h.Loads, tooMany))
+// Allow reports whether no spot node among the nodes exceeds the limits.
+func (s SpotLimits) Allow(nodes []*Node) bool {
+	tooMany := func(count PodCount) bool { return count.Pods > s.Of[count.Need.Index] }
+	exceeds := func(node *Node) bool {
+		return node.Spot() && (node.Pods > int64(s.All) || slices.ContainsFunc(node.PodCounts, tooMany))
 	}
-	return s.Of == nil || !slices.ContainsFunc(hosts, exceeds)
+	return s.Of == nil || !slices.ContainsFunc(nodes, exceeds)
 }
 
-// KeepsSpotLimits guards the limits for the nodes that a revision launches.
+// KeepsSpotLimits guards the limits for the nodes that a proposal launches.
 func (p *Placement) KeepsSpotLimits() Guard {
 	limits := p.SpotLimits()
-	return func(o Outcome) bool { return limits.Allow(o.Launched()) }
+	return func(o Outcome) bool { return limits.Allow(o.LaunchedNodes()) }
 }

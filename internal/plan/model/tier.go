@@ -13,22 +13,22 @@ import (
 // CoresOf returns the CPU of the resources, in cores.
 func CoresOf(r capacity.Resources) float64 { return float64(r[corev1.ResourceCPU]) / 1000 }
 
-// standing has what decides the tier of a pool.
-type standing struct {
+// tierKey has what decides the tier of a pool.
+type tierKey struct {
 	weight         int32
 	prepaid        bool
 	specialization int32
 }
 
-func standingOf(pl *Pool) standing {
-	if pl.Prepaid {
-		return standing{weight: pl.Offering.Weight, prepaid: true}
+func tierKeyOf(pool *Pool) tierKey {
+	if pool.Prepaid {
+		return tierKey{weight: pool.Offering.Weight, prepaid: true}
 	}
-	return standing{weight: pl.Offering.Weight, specialization: pl.Offering.Specialization}
+	return tierKey{weight: pool.Offering.Weight, specialization: pool.Offering.Specialization}
 }
 
 // compare sorts the lowest tier first.
-func (a standing) compare(b standing) int {
+func (a tierKey) compare(b tierKey) int {
 	return cmp.Or(cmp.Compare(a.weight, b.weight), mathutil.TrueFirst(b.prepaid, a.prepaid), cmp.Compare(b.specialization, a.specialization))
 }
 
@@ -36,31 +36,34 @@ func (a standing) compare(b standing) int {
 // least specialized first. A node is launched in the highest tier that has one for the pods, and prices decide only within a tier. It returns the number of
 // tiers, which is at least 1.
 func SetTiers(pools []*Pool) int {
-	var tiers []standing
-	for _, pl := range pools {
-		if i, known := slices.BinarySearchFunc(tiers, standingOf(pl), standing.compare); !known {
-			tiers = slices.Insert(tiers, i, standingOf(pl))
+	var tiers []tierKey
+	for _, pool := range pools {
+		if i, known := slices.BinarySearchFunc(tiers, tierKeyOf(pool), tierKey.compare); !known {
+			tiers = slices.Insert(tiers, i, tierKeyOf(pool))
 		}
 	}
-	for _, pl := range pools {
-		pl.Tier, _ = slices.BinarySearchFunc(tiers, standingOf(pl), standing.compare)
+	for _, pool := range pools {
+		pool.Tier, _ = slices.BinarySearchFunc(tiers, tierKeyOf(pool), tierKey.compare)
 	}
 	return max(1, len(tiers))
 }
 
-// TierFor returns the tier of a new node that takes over a load of h: the highest one with a node that suits such pods as MatchFor says,
-// and at least that of h.
-func (p *Placement) TierFor(h *Host, l Load) int {
-	tier := h.Tier
-	d := l.Demand
-	if tier == p.Tiers-1 || p.TallyOf(d).Doubts() {
+// TierFor returns the tier for a new node that takes over some pods of the node. That is the highest tier with a pool that reaches MatchFor, and at
+// least the node's own tier.
+func (p *Placement) TierFor(node *Node, count PodCount) int {
+	tier := node.Tier
+	need := count.Need
+	if tier == p.Tiers-1 || p.StateOf(need).HasBackoff() {
 		return tier
 	}
-	w := d.DomainsOf(h, d.DomainKeys...)
-	match := p.MatchFor(h, l)
-	for pl := range p.LaunchablePools(l) {
-		if pl.Tier > tier && pl.Occupied == nil && pl.Shape.Match(d) >= match && p.RoomOnNew(pl.Shape, d, ForEmptyNode) > 0 && w.Allows(pl.Shape) {
-			tier = pl.Tier
+	filter := need.DomainsOf(node, need.DomainKeys...)
+	match := p.MatchFor(node, count)
+	for pool := range p.LaunchablePools(count) {
+		if pool.Tier <= tier || pool.Occupied != nil || pool.Shape.Match(need) < match {
+			continue
+		}
+		if p.PodsThatFitOnNew(pool.Shape, need, ForEmptyNode) > 0 && filter.Allows(pool.Shape) {
+			tier = pool.Tier
 		}
 	}
 	return tier

@@ -89,17 +89,17 @@ func (v Vector) PartWithin(free Vector) float64 {
 	return part
 }
 
-// FitCount returns how many pods of d fit into free, by resources.
-func FitCount(free Vector, d *Demand) int32 {
-	for _, i := range d.Dims {
-		if free[i] < d.Request[i] {
-			return 0 // most hosts are full, and divisions are slow
+// FitCount returns how many pods of the need fit into free, by resources.
+func FitCount(free Vector, need *Need) int32 {
+	for _, i := range need.RequestedIndexes {
+		if free[i] < need.Request[i] {
+			return 0 // most nodes are full, and divisions are slow
 		}
 	}
 	n := int64(ManyPods)
-	for _, i := range slices.Backward(d.Dims) { // the number of pods is rarely the limit
-		if high, low := bits.Mul64(uint64(n), uint64(d.Request[i])); high > 0 || low > uint64(free[i]) {
-			n = free[i] / d.Request[i]
+	for _, i := range slices.Backward(need.RequestedIndexes) { // the number of pods is rarely the limit
+		if high, low := bits.Mul64(uint64(n), uint64(need.Request[i])); high > 0 || low > uint64(free[i]) {
+			n = free[i] / need.Request[i]
 		}
 	}
 	return int32(n)
@@ -119,10 +119,10 @@ func (v Vector) Reduce(part float64, of Vector) {
 	}
 }
 
-// Take subtracts n pods of d from free; a negative n returns them.
-func Take(free Vector, d *Demand, n int32) {
-	for _, i := range d.Dims {
-		free[i] -= int64(n) * d.Request[i]
+// Take subtracts n pods of the need from free; a negative n returns them.
+func Take(free Vector, need *Need, n int32) {
+	for _, i := range need.RequestedIndexes {
+		free[i] -= int64(n) * need.Request[i]
 	}
 }
 

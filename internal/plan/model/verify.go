@@ -2,18 +2,18 @@ package model
 
 import "slices"
 
-// Verify removes the open places that a rule between pods forbids, and reports whether there were any. A place may have been right when it
-// was made: later pods and nodes change what the rules count, and so does a scheduler that departs from the plan. Gangs keep their places.
-func (p *Placement) Verify() (changed bool) {
-	return p.Ruled && p.Surveyed() && removeForbidden(p, func(d *Demand) bool { return d.Unit.MinCount == 0 })
+// RemoveForbiddenPlaces removes the open places that a rule between pods forbids, and reports whether there were any. A place may have been valid
+// when it was planned: later pods and nodes change what the rules count, and so does a scheduler that departs from the plan. Gangs keep their places.
+func (p *Placement) RemoveForbiddenPlaces() (changed bool) {
+	return p.HasRules && p.KnowsRunningPods() && removeForbidden(p, func(need *Need) bool { return need.Unit.MinCount == 0 })
 }
 
-// KeepsRulesBetweenPods guards that Verify finds no forbidden place after pods have moved.
+// KeepsRulesBetweenPods guards that RemoveForbiddenPlaces finds no forbidden place after pods have moved.
 func (p *Placement) KeepsRulesBetweenPods() Guard {
-	return func(o Outcome) bool { return !o.movesPods() || !p.Verify() }
+	return func(o Outcome) bool { return !o.movesPods() || !p.RemoveForbiddenPlaces() }
 }
 
-// KeepsAllowedPlaces guards that the rules forbid no more places of any demand than before. As it only compares, it needs no survey.
+// KeepsAllowedPlaces guards that the rules allow at least as many places of each need as before. It only compares, so the running pods need not be known.
 func (p *Placement) KeepsAllowedPlaces() Guard {
 	before := p.allowedPlaces()
 	return func(Outcome) bool {
@@ -26,87 +26,92 @@ func (p *Placement) KeepsAllowedPlaces() Guard {
 	}
 }
 
-// allowedPlaces returns how many places the rules allow, by Demand.Index.
+// allowedPlaces returns how many places the rules allow, by Need.Index.
 func (p *Placement) allowedPlaces() (places []int32) {
-	p.Suppose(func() {
-		removeForbidden(p, func(*Demand) bool { return true })
-		for _, d := range p.Demands {
-			places = append(places, p.TallyOf(d).Placed)
+	p.DryRun(func() {
+		removeForbidden(p, func(*Need) bool { return true })
+		for _, need := range p.Needs {
+			places = append(places, p.StateOf(need).Placed)
 		}
 	})
 	return places
 }
 
-// removeForbidden is Verify for the demands for which checks returns true. On a machine without a survey, all places count as open.
-func removeForbidden(p *Placement, checks func(*Demand) bool) (changed bool) {
-	places := map[*Demand][]*Host{} // the least useful first
-	for _, h := range slices.Backward(p.Hosts) {
-		for _, l := range h.Loads {
-			if d := l.Demand; d.Ruled() && checks(d) && h.State() != StateReclaiming && h.OpenOf(l) > 0 {
-				places[d] = append(places[d], h)
+// removeForbidden removes the forbidden places of the needs for which checks returns true. On a machine whose running pods are unknown, all places
+// count as open.
+func removeForbidden(p *Placement, checks func(*Need) bool) (changed bool) {
+	places := map[*Need][]*Node{} // the least useful first
+	for _, node := range slices.Backward(p.Nodes) {
+		for _, count := range node.PodCounts {
+			if need := count.Need; need.HasOwnRules() && checks(need) && node.State() != StateReclaiming && node.OpenPlacesOf(count) > 0 {
+				places[need] = append(places[need], node)
 			}
 		}
 	}
-	for again := len(places) > 0; again && p.Visits > 0; changed = changed || again {
-		again = false
-		for _, d := range slices.Backward(p.Demands) {
-			if hosts := places[d]; len(hosts) > 0 {
-				placed := p.TallyOf(d).Placed
-				verifyTerms(p, d, hosts)
-				verifySpreads(p, d, hosts)
-				again = again || p.TallyOf(d).Placed < placed
+	for len(places) > 0 && p.Visits > 0 {
+		removed := false
+		for _, need := range slices.Backward(p.Needs) {
+			if nodes := places[need]; len(nodes) > 0 {
+				placed := p.StateOf(need).Placed
+				verifyTerms(p, need, nodes)
+				verifySpreads(p, need, nodes)
+				removed = removed || p.StateOf(need).Placed < placed
 			}
 		}
+		if !removed {
+			break
+		}
+		changed = true
 	}
 	return changed
 }
 
-// verifyTerms removes the open places of d, and adds those again that affinity and anti-affinity allow.
-func verifyTerms(p *Placement, d *Demand, hosts []*Host) {
-	if len(d.Avoids)+len(d.Joins) == 0 {
+// verifyTerms removes the open places of the need, and adds those again that affinity and anti-affinity allow.
+func verifyTerms(p *Placement, need *Need, nodes []*Node) {
+	if len(need.AntiAffinities)+len(need.Affinities) == 0 {
 		return
 	}
-	open := make([]int32, len(hosts))
-	for i, h := range hosts {
-		open[i] = p.Open(h, d)
-		p.Place(h, d, -open[i])
+	open := make([]int32, len(nodes))
+	for i, node := range nodes {
+		open[i] = p.OpenPlaces(node, need)
+		p.Place(node, need, -open[i])
 	}
-	for i, h := range slices.Backward(hosts) {
-		p.Place(h, d, min(open[i], p.Room(h, d, BetweenPods)))
+	for i, node := range slices.Backward(nodes) {
+		p.Place(node, need, min(open[i], p.PodsThatFit(node, need, BetweenPods)))
 	}
 }
 
-// verifySpreads removes the pods that exceed a skew when all places are taken. With several constraints, each place may also wait for
-// another one to be taken first: if no pod can start, it removes them all.
-func verifySpreads(p *Placement, d *Demand, hosts []*Host) {
-	if !d.SpreadHard() {
+// verifySpreads removes the open places that would exceed a skew once all places are taken. With several constraints, each place may also wait for
+// another one to be taken first. If no pod can start for that reason, it removes all open places.
+func verifySpreads(p *Placement, need *Need, nodes []*Node) {
+	if !need.HasHardSpread() {
 		return
 	}
-	p.Visits -= len(p.Hosts)
-	skews := p.NewSkews(d)
-	for _, h := range hosts {
-		if n := min(p.Open(h, d), -slackOn(h, skews)); n > 0 {
-			p.Place(h, d, -n)
-			Follow(skews, HostLoad{Host: h, Load: Load{Demand: d, Pods: -n}})
+	p.Visits -= len(p.Nodes)
+	skews := p.NewSkews(need)
+	for _, node := range nodes {
+		if n := min(p.OpenPlaces(node, need), -slackOn(node, skews)); n > 0 {
+			p.Place(node, need, -n)
+			UpdateSkews(skews, PodsOnNode{Node: node, PodCount: PodCount{Need: need, Pods: -n}})
 		}
 	}
 	if len(skews) < 2 || slices.ContainsFunc(skews, waitsForOthers) {
 		return
 	}
 	p.Try(func() bool {
-		hosts = slices.DeleteFunc(slices.Clone(hosts), func(h *Host) bool { return p.Open(h, d) == 0 })
-		for _, h := range hosts {
-			p.Place(h, d, -p.Open(h, d))
+		nodes = slices.DeleteFunc(slices.Clone(nodes), func(node *Node) bool { return p.OpenPlaces(node, need) == 0 })
+		for _, node := range nodes {
+			p.Place(node, need, -p.OpenPlaces(node, need))
 		}
-		skews = p.NewSkews(d)
-		return !slices.ContainsFunc(hosts, func(h *Host) bool { return slackOn(h, skews) > 0 })
+		skews = p.NewSkews(need)
+		return !slices.ContainsFunc(nodes, func(node *Node) bool { return slackOn(node, skews) > 0 })
 	})
 }
 
 // waitsForOthers reports whether the constraint counts pending pods of other needs, which may have to start first.
-func waitsForOthers(k *Skew) bool {
-	for d := range k.Demands {
-		if d != k.owner && d.Pending > 0 {
+func waitsForOthers(skew *Skew) bool {
+	for need := range skew.Needs {
+		if need != skew.owner && need.Pending > 0 {
 			return true
 		}
 	}

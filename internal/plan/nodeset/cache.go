@@ -17,13 +17,14 @@ type cachedSearch struct {
 	spent int
 }
 
-// Search is the function Search. The caller must change neither the result nor the slices of the problem. A nil Cache keeps nothing.
+// Search is like the function Search, but returns an earlier result for an equal problem. The caller must change neither the result nor the slices of
+// the problem. A nil Cache keeps nothing.
 func (c *Cache) Search(p *Problem, level Level, effort int) (best *Result, spent int) {
 	if c == nil {
 		return Search(p, level, effort)
 	}
 	i := slices.IndexFunc(c.searches, func(s cachedSearch) bool {
-		return s.level == level && s.effort == effort && len(s.problem.Lots) == len(p.Lots) && reflect.DeepEqual(&s.problem, p)
+		return s.level == level && s.effort == effort && len(s.problem.Groups) == len(p.Groups) && reflect.DeepEqual(&s.problem, p)
 	})
 	if i >= 0 {
 		return c.searches[i].best, c.searches[i].spent

@@ -15,30 +15,30 @@ const (
 
 // search has the state of one call of Search. A set of nodes is a list of the indexes of their types.
 type search struct {
-	dealer
-	needs needs
-	// typesIn has the types of each zone, the cheapest first, without those for which a cheaper one stands in.
+	distributor
+	bound lowerBound
+	// typesIn has the types of each zone, the cheapest first, without those that a cheaper type dominates.
 	typesIn [][]int
 	random  mathutil.RandomSequence
-	// lacking is a buffer for lack.
+	// lacking is a buffer for missingRoom.
 	lacking []int64
 	// proposed is a buffer for neighbour.
 	proposed []int
 }
 
 func newSearch(p *Problem, level Level, effort int) *search {
-	s := &search{dealer: newDealer(p, level, effort), needs: needsOf(p)}
-	s.lacking = make([]int64, len(s.needs.total))
+	s := &search{distributor: newDistributor(p, level, effort), bound: lowerBoundOf(p)}
+	s.lacking = make([]int64, len(s.bound.total))
 	s.typesIn = make([][]int, len(p.NodesInZone))
 	for i, t := range p.Types {
-		if !slices.ContainsFunc(s.typesIn[t.Zone], func(other int) bool { return s.standsIn(other, i) }) {
+		if !slices.ContainsFunc(s.typesIn[t.Zone], func(other int) bool { return s.dominates(other, i) }) {
 			s.typesIn[t.Zone] = append(s.typesIn[t.Zone], i)
 		}
 	}
 	for range p.NodesInZone {
 		s.inZone = append(s.inZone, make([]int32, p.Counters))
 	}
-	given := make([]int, len(p.Lots))
+	given := make([]int, len(p.Groups))
 	for i := range given {
 		given[i] = i
 	}
@@ -55,14 +55,14 @@ func newSearch(p *Problem, level Level, effort int) *search {
 func (s *search) improve(best *Result, effort int) *Result {
 	tried := map[uint64]bool{}
 	kept := s.effort - effort
-	for draws := min(drawsPerPod, 2*len(s.Types)) * s.needs.pods; draws > 0 && s.effort > kept; draws-- {
+	for draws := min(drawsPerPod, 2*len(s.Types)) * s.bound.pods; draws > 0 && s.effort > kept; draws-- {
 		next, found := s.neighbour(best)
 		if !found {
 			continue
 		}
 		slices.Sort(next)
 		key := hash(next)
-		if !tried[key] && s.launchable(next) && s.deal(next, noFurtherNode) {
+		if !tried[key] && s.launchable(next) && s.distribute(next, noFurtherNode) {
 			best = s.result()
 		}
 		tried[key] = true
@@ -70,7 +70,8 @@ func (s *search) improve(best *Result, effort int) *Result {
 	return best
 }
 
-// neighbour replaces a few of the nodes by others in their zones. It reports whether that set costs less, and has what the pods need.
+// neighbour returns the nodes of a result with a few of them replaced by others in their zones. It reports whether that set costs less, and meets the
+// lower bound.
 func (s *search) neighbour(r *Result) ([]int, bool) {
 	s.proposed = slices.Grow(s.proposed[:0], len(r.Nodes)+maxRemoved)
 	types := s.proposed
@@ -89,26 +90,26 @@ func (s *search) neighbour(r *Result) ([]int, bool) {
 	// All new nodes but the last one are of any size. The last one has to have what is still lacking.
 	clear(s.lacking)
 	for i := range s.random.Below(len(zones) + 1) {
-		if t, found := s.draw(zones[i], limit); found {
+		if t, found := s.randomType(zones[i], limit); found {
 			types = append(types, t)
 			limit -= s.Types[t].Cost
 		}
 	}
 	last := zones[len(zones)-1]
-	lacksRoom := s.lack(s.lacking, types, last)
-	if lacksRoom || len(types) < s.needs.nodes || s.random.Below(2) == 0 {
-		t, found := s.draw(last, limit)
+	lacksRoom := s.missingRoom(s.lacking, types, last)
+	if lacksRoom || len(types) < s.bound.nodes || s.random.Below(2) == 0 {
+		t, found := s.randomType(last, limit)
 		if !found {
 			return types, false
 		}
 		types = append(types, t)
 	}
-	lacks := func(zone int) bool { return s.lack(s.lacking, types, zone) }
-	return types, len(types) >= s.needs.nodes && !slices.ContainsFunc(zones, lacks)
+	lacks := func(zone int) bool { return s.missingRoom(s.lacking, types, zone) }
+	return types, len(types) >= s.bound.nodes && !slices.ContainsFunc(zones, lacks)
 }
 
-// draw returns any type in a zone that has what is lacking, and costs less than limit.
-func (s *search) draw(zone int, limit float64) (drawn int, found bool) {
+// randomType returns a random type in a zone that has the lacking resources, and costs less than limit.
+func (s *search) randomType(zone int, limit float64) (drawn int, found bool) {
 	candidates := 0
 	for _, t := range s.typesIn[zone] {
 		if !cheaper(s.Types[t].Cost, limit) {

@@ -1,5 +1,5 @@
-// Package nodeset searches for a cheap set of new nodes for pods that may share a node or a zone only in limited numbers. It proposes sets of
-// nodes, and tests each by dealing the pods over it. It knows nothing of Kubernetes, and equal problems have equal results.
+// Package nodeset searches for a cheap set of new nodes for pods that may share a node or a zone only in limited numbers. It proposes sets of nodes,
+// and tests each by distributing the pods over it. It knows nothing of Kubernetes, and equal problems have equal results.
 //
 // Start reading at Search.
 package nodeset
@@ -10,19 +10,19 @@ import "math"
 type Problem struct {
 	// Types are sorted by cost, the lowest first.
 	Types []Type
-	// Lots are dealt in their order, so the largest pods should come first.
-	Lots []Lot
-	// Counters is the number of counters that the lots use.
+	// Groups are placed in their order, so the largest pods should come first.
+	Groups []PodGroup
+	// Counters is the number of counters that the groups use.
 	Counters int
 	// NodesInZone has an entry for each zone: the nodes that are there already. At equal cost, the zone with the fewest gets the next one.
 	NodesInZone []int32
 	// Quotas is how much the nodes may use of each of the cluster's limits.
 	Quotas []float64
-	// Unguided: the scheduler will not read the result. The pods are then dealt as it would place them.
-	Unguided bool
+	// IgnoresPlans is true if the scheduler will not read the result. The pods are then distributed as that scheduler would place them.
+	IgnoresPlans bool
 	// Spare is the part of a node with several pods that stays free.
 	Spare float64
-	// Shuffles is in how many other orders of the lots the nodes have to hold the pods, too.
+	// Shuffles is the number of random orders of the groups in which the nodes have to hold the pods, too.
 	Shuffles int
 }
 
@@ -36,8 +36,8 @@ type Type struct {
 	Uses []float64
 }
 
-// Lot is a number of equal pods.
-type Lot struct {
+// PodGroup is a number of equal pods.
+type PodGroup struct {
 	Pods    int32
 	Request []int64
 	// Accepts says for each type whether a pod may run on such a node, and fits on an empty one.
@@ -57,7 +57,7 @@ type Cap struct {
 	InZone []int32
 }
 
-// Level says how soon a cap is given up: the highest level first.
+// Level says how important a cap is. The caps with the highest level are relaxed first.
 type Level int
 
 const (
@@ -75,10 +75,10 @@ type Result struct {
 	Level Level
 }
 
-// Node has the index of its type, and that of the lot of each of its pods.
+// Node has the index of its type, and for each of its pods the index of the pod's group.
 type Node struct {
-	Type int
-	Lots []int
+	Type   int
+	Groups []int
 }
 
 // Search returns the cheapest nodes that it finds on which the caps up to a level hold; nil if it finds none. The other caps hold where these

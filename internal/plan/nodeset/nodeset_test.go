@@ -13,7 +13,7 @@ const zones = 3
 
 // randomProblem has a counter for each lot, and one quota.
 func randomProblem(random *rand.Rand) *nodeset.Problem {
-	p := &nodeset.Problem{Counters: 1 + random.IntN(12), NodesInZone: make([]int32, zones), Unguided: random.IntN(2) == 0}
+	p := &nodeset.Problem{Counters: 1 + random.IntN(12), NodesInZone: make([]int32, zones), IgnoresPlans: random.IntN(2) == 0}
 	p.Quotas = []float64{float64(5 + random.IntN(30))}
 	for size := int64(100); size <= 1600; size *= 2 {
 		for zone := range zones {
@@ -22,15 +22,15 @@ func randomProblem(random *rand.Rand) *nodeset.Problem {
 		}
 	}
 	for i := range p.Counters {
-		lot := nodeset.Lot{Pods: 1 + random.Int32N(8), Request: []int64{1 + random.Int64N(100), random.Int64N(100)}, Counters: []int{i}}
+		group := nodeset.PodGroup{Pods: 1 + random.Int32N(8), Request: []int64{1 + random.Int64N(100), random.Int64N(100)}, Counters: []int{i}}
 		for range p.Types {
-			lot.Accepts = append(lot.Accepts, random.IntN(8) > 0)
+			group.Accepts = append(group.Accepts, random.IntN(8) > 0)
 		}
-		lot.Caps = []nodeset.Cap{
+		group.Caps = []nodeset.Cap{
 			{Counter: i, Level: nodeset.Level(random.IntN(2)), OnNode: 1 + random.Int32N(3)},
-			{Counter: i, Level: 2, InZone: slices.Repeat([]int32{max(1, lot.Pods-1)}, zones)},
+			{Counter: i, Level: 2, InZone: slices.Repeat([]int32{max(1, group.Pods-1)}, zones)},
 		}
-		p.Lots = append(p.Lots, lot)
+		p.Groups = append(p.Groups, group)
 	}
 	return p
 }
@@ -48,25 +48,25 @@ func fault(p *nodeset.Problem, r *nodeset.Result) string {
 		}
 		free := slices.Clone(t.Room)
 		onNode := map[int]int32{}
-		for _, i := range n.Lots {
-			lot := p.Lots[i]
+		for _, i := range n.Groups {
+			group := p.Groups[i]
 			placed[i]++
 			onNode[i]++
 			inZone[[2]int{i, t.Zone}]++
-			free[0] -= lot.Request[0]
-			free[1] -= lot.Request[1]
+			free[0] -= group.Request[0]
+			free[1] -= group.Request[1]
 			switch {
-			case !lot.Accepts[n.Type] || slices.Min(free) < 0:
+			case !group.Accepts[n.Type] || slices.Min(free) < 0:
 				return "a pod cannot run on its node"
-			case lot.Caps[0].Level <= r.Level && onNode[i] > lot.Caps[0].OnNode:
+			case group.Caps[0].Level <= r.Level && onNode[i] > group.Caps[0].OnNode:
 				return "a cap by node is exceeded"
-			case lot.Caps[1].Level <= r.Level && inZone[[2]int{i, t.Zone}] > lot.Caps[1].InZone[t.Zone]:
+			case group.Caps[1].Level <= r.Level && inZone[[2]int{i, t.Zone}] > group.Caps[1].InZone[t.Zone]:
 				return "a cap by zone is exceeded"
 			}
 		}
 	}
-	for i, lot := range p.Lots {
-		if placed[i] != lot.Pods {
+	for i, group := range p.Groups {
+		if placed[i] != group.Pods {
 			return "a lot has another number of pods"
 		}
 	}

@@ -9,8 +9,8 @@ import (
 // cheapStarts is how many of the cheapest sets of equal nodes are improved.
 const cheapStarts = 2
 
-// starts returns sets of equal nodes: the cheapest ones, and that of the size with the best value. If caps ask for many nodes, the cheapest
-// sets have small ones, and no small step leads from there to a few large nodes among small ones.
+// starts returns the sets of equal nodes from which the search starts: the cheapest sets, and the set of the size with the lowest price for its
+// resources. If caps require many nodes, the cheapest sets have small ones. No small change leads from there to a few large nodes among small ones.
 func (s *search) starts() []*Result {
 	sizes := s.sizes()
 	found := s.cheapestOfOneSize(sizes)
@@ -24,7 +24,7 @@ func (s *search) starts() []*Result {
 	return found
 }
 
-// cheapestOfOneSize returns up to cheapStarts sets, the cheapest first. Once it has one, it leaves most of the effort.
+// cheapestOfOneSize returns up to cheapStarts sets, the cheapest first. Once it has found one, it stops when a third of the effort is spent.
 func (s *search) cheapestOfOneSize(sizes []size) (found []*Result) {
 	kept := s.effort * 2 / 3
 	limit := math.Inf(1)
@@ -61,10 +61,10 @@ func (s *search) sizes() (sizes []size) {
 		nodes := 1.0
 		for r, room := range t.Room {
 			if room > 0 {
-				nodes = max(nodes, s.needs.total[r]/float64(room))
+				nodes = max(nodes, s.bound.total[r]/float64(room))
 			}
 		}
-		whole := max(math.Ceil(nodes), float64(s.needs.nodes))
+		whole := max(math.Ceil(nodes), float64(s.bound.nodes))
 		sizes = append(sizes, size{room: t.Room, estimate: whole * t.Cost, divided: nodes * t.Cost})
 	}
 	slices.SortStableFunc(sizes, func(a, b size) int { return cmp.Compare(a.estimate, b.estimate) })
@@ -75,10 +75,10 @@ func (s *search) sizes() (sizes []size) {
 func (s *search) ofOneSize(room []int64, limit float64) *Result {
 	var types []int
 	left := newSupply(s.Problem)
-	open := func(lot *Lot) (int, bool) {
-		t, found := s.typeFor(lot, room, left)
+	open := func(group *PodGroup) (int, bool) {
+		t, found := s.typeFor(group, room, left)
 		if !found {
-			t, found = s.typeFor(lot, lot.Request, left)
+			t, found = s.typeFor(group, group.Request, left)
 		}
 		if !found {
 			return 0, false
@@ -88,25 +88,25 @@ func (s *search) ofOneSize(room []int64, limit float64) *Result {
 		limit -= s.Types[t].Cost
 		return t, limit > 0
 	}
-	// The pods are dealt differently over more nodes, so repeat until no node is added.
+	// The pods are distributed differently over more nodes, so repeat until no node is added.
 	for before := -1; len(types) > before; {
 		before = len(types)
-		if !s.deal(types, open) {
+		if !s.distribute(types, open) {
 			return nil
 		}
 	}
 	return s.result()
 }
 
-// typeFor returns the cheapest type that has the room and admits the next pod of a lot, in the zone with the fewest nodes.
-func (s *search) typeFor(lot *Lot, room []int64, left *supply) (best int, found bool) {
+// typeFor returns the cheapest type that has the room and admits the next pod of a group, in the zone with the fewest nodes.
+func (s *search) typeFor(group *PodGroup, room []int64, left *supply) (best int, found bool) {
 	for i := range s.Types {
 		t := &s.Types[i]
 		if found && cheaper(s.Types[best].Cost, t.Cost) {
 			break
 		}
 		s.effort--
-		if !lot.Accepts[i] || !within(room, t.Room) || !left.has(i) || s.levelAt(lot, t.Zone, nil) < s.level {
+		if !group.Accepts[i] || !within(room, t.Room) || !left.has(i) || s.levelAt(group, t.Zone, nil) < s.level {
 			continue
 		}
 		if !found || left.inZone[t.Zone] < left.inZone[s.Types[best].Zone] {

@@ -46,8 +46,8 @@ func (p *Problem) launchable(types []int) bool {
 // ampleStock is a stock that one set of nodes rarely uses up.
 const ampleStock = 100
 
-// standsIn reports whether nodes of type a can take the place of those of type b.
-func (p *Problem) standsIn(a, b int) bool {
+// dominates reports whether nodes of type a can always take the place of nodes of type b.
+func (p *Problem) dominates(a, b int) bool {
 	x := &p.Types[a]
 	y := &p.Types[b]
 	if x.Stock < ampleStock || !within(y.Room, x.Room) {
@@ -58,5 +58,5 @@ func (p *Problem) standsIn(a, b int) bool {
 			return false
 		}
 	}
-	return !slices.ContainsFunc(p.Lots, func(l Lot) bool { return l.Accepts[b] && !l.Accepts[a] })
+	return !slices.ContainsFunc(p.Groups, func(l PodGroup) bool { return l.Accepts[b] && !l.Accepts[a] })
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/drover-sh/drover/internal/plan/model"
 )
 
-// A plan first launches nodes for one demand at a time. With rules between pods, that gives each pod a small node. The step in this file replaces
-// those nodes by a set that all demands share.
+// A plan first launches nodes for one need at a time. With rules between pods, that gives each pod a small node. Regroup replaces those nodes by a
+// set that all needs share.
 //
 // DaemonSets take much of a small node, and the linear program knows no rule by host name. kube-scheduler does not read plans, so for its pods 2%
 // of each node stay free. A required spread by host name gets at most maxSkew pods on a node, although the scheduler allows more once every node
@@ -24,7 +24,7 @@ const (
 	effortForAllBatches = 12_000_000
 )
 
-// Regroup replaces added hosts by others for the same pods that cost less, or keep them further apart. It reports whether it has replaced any.
+// Regroup replaces new nodes by others for the same pods that cost less, or keep them further apart. It reports whether it has replaced any.
 func Regroup(p *model.Placement) bool {
 	batches := batchesOf(p)
 	if len(batches) == 0 {
@@ -38,7 +38,7 @@ func Regroup(p *model.Placement) bool {
 			changed = replaceBatches(p, batches, effort, func() []model.Guard { return nil })
 			return true
 		}
-		if p.Improve(model.Revision{Pack: pass, Guards: guardsOfRules(p)}) {
+		if p.TryProposal(model.Proposal{Pack: pass, Guards: guardsOfRules(p)}) {
 			return changed
 		}
 	}
@@ -47,16 +47,16 @@ func Regroup(p *model.Placement) bool {
 
 // guardsOfRules returns the guards for a packer that does not know all rules between pods.
 func guardsOfRules(p *model.Placement) []model.Guard {
-	return []model.Guard{p.KeepsAllWidths(), p.KeepsAllowedPlaces()}
+	return []model.Guard{p.KeepsAllSpreads(), p.KeepsAllowedPlaces()}
 }
 
 // replaceBatches replaces each batch by its first proposal that the guards accept.
-func replaceBatches(p *model.Placement, batches [][]*model.Host, effort int, guards func() []model.Guard) (changed bool) {
-	for _, hosts := range batches {
-		for _, drafts := range newBatch(p, hosts).proposals(effort) {
-			r := p.Replacing(hosts, func() []*model.Host { return drafts })
-			r.Guards = guards()
-			if p.Improve(r) {
+func replaceBatches(p *model.Placement, batches [][]*model.Node, effort int, guards func() []model.Guard) (changed bool) {
+	for _, nodes := range batches {
+		for _, drafts := range newBatch(p, nodes).proposals(effort) {
+			proposal := p.ProposeReplacement(nodes, func() []*model.Node { return drafts })
+			proposal.Guards = guards()
+			if p.TryProposal(proposal) {
 				changed = true
 				break
 			}
@@ -65,93 +65,95 @@ func replaceBatches(p *model.Placement, batches [][]*model.Host, effort int, gua
 	return changed
 }
 
-// batchesOf divides the added hosts that may be replaced. The hosts of a batch have the same tier and choice of labels.
-func batchesOf(p *model.Placement) (batches [][]*model.Host) {
-	for _, part := range partsOf(slices.DeleteFunc(slices.Clone(p.AddedHosts()), func(h *model.Host) bool { return StaysAsItIs(p, h) })) {
-		hosts, pods := worthRegrouping(p, part)
-		if len(hosts) == 0 {
+// batchesOf divides the new nodes that may be replaced. The nodes of a batch have the same tier and choice of labels.
+func batchesOf(p *model.Placement) (batches [][]*model.Node) {
+	for _, part := range partsOf(slices.DeleteFunc(slices.Clone(p.NewNodes()), func(node *model.Node) bool { return MustNotBeReplaced(p, node) })) {
+		nodes, pods := worthRegrouping(p, part)
+		if len(nodes) == 0 {
 			continue
 		}
-		// Each batch gets a part of each large demand, as pods with anti-affinity can share nodes only with others.
-		divided := make([][]*model.Host, min(len(hosts), int(1+(pods-1)/podsPerBatch)))
-		for i, h := range hosts {
-			divided[i%len(divided)] = append(divided[i%len(divided)], h)
+		// Each batch gets a part of each large need, as pods with anti-affinity can share nodes only with others.
+		divided := make([][]*model.Node, min(len(nodes), int(1+(pods-1)/podsPerBatch)))
+		for i, node := range nodes {
+			divided[i%len(divided)] = append(divided[i%len(divided)], node)
 		}
 		batches = append(batches, divided...)
 	}
 	return batches
 }
 
-// StaysAsItIs reports whether the host was chosen for a reason that the search does not know.
-func StaysAsItIs(p *model.Placement, h *model.Host) bool {
-	return h.Pods == 0 || h.Claimed() || h.Has(func(d *model.Demand) bool {
-		_, portSuspected := p.PortTaken(h.Shape, d)
-		return d.Grouped() || d.JoinsByHost() || p.TallyOf(d).Doubts() || portSuspected
-	})
+// MustNotBeReplaced reports whether the node has no pods, or was chosen for a reason that the packers do not know.
+func MustNotBeReplaced(p *model.Placement, node *model.Node) bool {
+	dependsOnNode := func(need *model.Need) bool {
+		_, portSuspected := p.PortTaken(node.Shape, need)
+		return need.MovesOnlyTogether() || need.HasHostnameAffinity() || p.StateOf(need).HasBackoff() || portSuspected
+	}
+	return node.Pods == 0 || node.Preempts() || node.HasNeed(dependsOnNode)
 }
 
-// needsRegrouping reports whether Repack and UseOneOffering leave pods of d on too many nodes, or on too few.
-func needsRegrouping(p *model.Placement, d *model.Demand) bool {
+// needsRegrouping reports whether Repack and UseOneOffering leave pods of the need on too many nodes, or on too few.
+func needsRegrouping(p *model.Placement, need *model.Need) bool {
 	switch {
-	case !p.Interchangeable(d) || d.TiedToDomain:
+	case !p.FreelyPackable(need) || need.TiedToDomain:
 		return true
-	case len(d.Soft) == 0:
+	case len(need.SoftSpreadKeys) == 0:
 		return false
 	case p.IgnoresPlans && len(p.Machines)+len(p.Replaced) == 0:
-		// kube-scheduler spreads best over equal nodes, wherever the plan has the pods. Beside machines, pods get a node each to keep their zones.
-		return p.TallyOf(d).Placed > 1 && p.DomainsWith(d, corev1.LabelTopologyZone) < 2 && !addsSeveralZones(p, d)
+		// kube-scheduler spreads pods best over equal nodes, wherever the plan has them. So in a cluster without machines, regrouping helps only if
+		// the pods lack a second zone.
+		return p.StateOf(need).Placed > 1 && p.DomainsWith(need, corev1.LabelTopologyZone) < 2 && !addsSeveralZones(p, need)
 	}
 	return true
 }
 
-// addsSeveralZones reports whether added hosts in more than one zone could run a pod of d.
-func addsSeveralZones(p *model.Placement, d *model.Demand) bool {
+// addsSeveralZones reports whether new nodes in more than one zone could run a pod of the need.
+func addsSeveralZones(p *model.Placement, need *model.Need) bool {
 	var zones []int
-	return slices.ContainsFunc(p.AddedHosts(), func(h *model.Host) bool {
-		if p.RoomOnNew(h.Shape, d, model.ForEmptyNode) > 0 {
-			zones = model.Including(zones, h.Zone)
+	return slices.ContainsFunc(p.NewNodes(), func(node *model.Node) bool {
+		if p.PodsThatFitOnNew(node.Shape, need, model.ForEmptyNode) > 0 {
+			zones = model.AppendUnique(zones, node.Zone)
 		}
 		return len(zones) > 1
 	})
 }
 
-// fewDemands is how many demands Repack packs well. It rounds the nodes of each pattern, and has as many patterns as demands.
-const fewDemands = 16
+// fewNeeds is the number of needs up to which Repack packs well. It rounds the nodes of each pattern, and has as many patterns as needs.
+const fewNeeds = 16
 
-// kindsOfPods counts the demands that have pods on the hosts.
-func kindsOfPods(hosts []*model.Host) int {
-	demands := map[*model.Demand]bool{}
-	for _, h := range hosts {
-		for _, l := range h.Loads {
-			demands[l.Demand] = true
+// countNeeds counts the needs that have pods on the nodes.
+func countNeeds(nodes []*model.Node) int {
+	needs := map[*model.Need]bool{}
+	for _, node := range nodes {
+		for _, count := range node.PodCounts {
+			needs[count.Need] = true
 		}
 	}
-	return len(demands)
+	return len(needs)
 }
 
-// worthRegrouping returns the hosts that the earlier steps cannot pack well, and the number of their pods. It adds the least used of the
-// others, whose pods can fill gaps.
-func worthRegrouping(p *model.Placement, part []*model.Host) (hosts []*model.Host, pods int64) {
-	all := kindsOfPods(part) > fewDemands && !p.IgnoresPlans
-	var others []*model.Host
-	for _, h := range part {
-		if all || h.Has(func(d *model.Demand) bool { return needsRegrouping(p, d) }) || p.AtNodeLimit(h) {
-			hosts = append(hosts, h)
-			pods += h.Pods
+// worthRegrouping returns the nodes that the earlier passes cannot pack well, and the number of their pods. It adds the least used of the other
+// nodes, whose pods can fill gaps.
+func worthRegrouping(p *model.Placement, part []*model.Node) (nodes []*model.Node, pods int64) {
+	all := countNeeds(part) > fewNeeds && !p.IgnoresPlans
+	var others []*model.Node
+	for _, node := range part {
+		if all || node.HasNeed(func(need *model.Need) bool { return needsRegrouping(p, need) }) || p.AtNodeLimit(node) {
+			nodes = append(nodes, node)
+			pods += node.Pods
 		} else {
-			others = append(others, h)
+			others = append(others, node)
 		}
 	}
-	if len(hosts) == 0 {
+	if len(nodes) == 0 {
 		return nil, 0
 	}
 	most := max(podsPerBatch, 2*pods)
-	slices.SortStableFunc(others, func(a, b *model.Host) int { return cmp.Compare(a.Used(), b.Used()) })
-	for _, h := range others {
-		if pods+h.Pods <= most {
-			hosts = append(hosts, h)
-			pods += h.Pods
+	slices.SortStableFunc(others, func(a, b *model.Node) int { return cmp.Compare(a.Utilization(), b.Utilization()) })
+	for _, node := range others {
+		if pods+node.Pods <= most {
+			nodes = append(nodes, node)
+			pods += node.Pods
 		}
 	}
-	return hosts, pods
+	return nodes, pods
 }

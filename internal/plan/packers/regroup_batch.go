@@ -16,110 +16,112 @@ const (
 	shufflesForAnyOrder = 16
 )
 
-// batch is hosts that are replaced together, translated for the package nodeset.
+// batch is a set of nodes that are replaced together, translated for the package nodeset.
 type batch struct {
 	*model.Placement
-	hosts []*model.Host
+	nodes []*model.Node
 	input nodeset.Problem
-	// types and lots have the same indexes as those of the input.
-	types []*model.Pool
-	lots  []lot
+	// types and groups have the same indexes as those of the input.
+	types  []*model.Pool
+	groups []batchGroup
 	// counters are the sets that caps count.
 	counters []*model.PodSet
-	// wishes are the levels of the caps that the hosts do not meet, sorted.
-	wishes []nodeset.Level
-	// known may be nil.
-	known *Searches
+	// preferredLevels has the levels of the optional caps, sorted. The batch's nodes do not meet these caps.
+	preferredLevels []nodeset.Level
+	// cache may be nil.
+	cache *Searches
 }
 
-// lot is the pods of a demand that stay in the same domains. So the search needs to know no hard rule by domain.
-type lot struct {
-	model.Load
-	within model.Where
-	// match is the least one of its new nodes, so that pods keep the nodes that they prefer.
+// batchGroup is the pods of a need that stay in the same domains. Because they do, the search need not know any hard rule by domain.
+type batchGroup struct {
+	model.PodCount
+	within model.NodeFilter
+	// match is the lowest match of its new nodes, so that pods keep the nodes that they prefer.
 	match model.Match
-	// tier is that of its new nodes.
+	// tier is the tier of its new nodes.
 	tier int
 }
 
-func newBatch(p *model.Placement, hosts []*model.Host) *batch {
-	b := &batch{Placement: p, hosts: hosts}
-	b.input.Unguided = p.IgnoresPlans
+func newBatch(p *model.Placement, nodes []*model.Node) *batch {
+	b := &batch{Placement: p, nodes: nodes}
+	b.input.IgnoresPlans = p.IgnoresPlans
 	if p.IgnoresPlans {
 		b.input.Spare = spareForAnyOrder
 	}
-	b.addLots()
-	p.Drafting(hosts, b.addTypes)
-	for i := range b.lots {
-		l := &b.lots[i]
+	b.addGroups()
+	p.WithDraftStock(nodes, b.addTypes)
+	for i := range b.groups {
+		group := &b.groups[i]
 		accepts := make([]bool, len(b.types))
-		for j, pl := range b.types {
-			accepts[j] = b.accepts(l, pl)
+		for j, pool := range b.types {
+			accepts[j] = b.accepts(group, pool)
 		}
-		b.input.Lots = append(b.input.Lots, nodeset.Lot{Pods: l.Pods, Request: withVolumes(l.Demand.Request, l.Demand.Volumes), Accepts: accepts})
+		b.input.Groups = append(b.input.Groups, nodeset.PodGroup{Pods: group.Pods, Request: withVolumes(group.Need.Request, group.Need.Volumes),
+			Accepts: accepts})
 	}
-	p.Spend(len(b.lots) * len(b.types))
+	p.Spend(len(b.groups) * len(b.types))
 	b.addCaps()
 	return b
 }
 
-// addLots lists the pods, the largest first. The lots of a demand follow each other.
-func (b *batch) addLots() {
-	ofDemand := map[*model.Demand][]int{} // indexes in b.lots
-	for _, h := range b.hosts {
-		for _, l := range h.Loads {
-			next := lot{
-				Load:   l,
-				within: l.Demand.DomainsOf(h, b.keptKeys(l.Demand)...),
-				match:  b.MatchFor(h, l),
-				tier:   tierOfSuccessor(b.Placement, h, l),
+// addGroups lists the pods, the largest first. The groups of a need follow each other.
+func (b *batch) addGroups() {
+	ofNeed := map[*model.Need][]int{} // indexes in b.groups
+	for _, node := range b.nodes {
+		for _, count := range node.PodCounts {
+			next := batchGroup{
+				PodCount: count,
+				within:   count.Need.DomainsOf(node, b.keptKeys(count.Need)...),
+				match:    b.MatchFor(node, count),
+				tier:     tierOfReplacement(b.Placement, node, count),
 			}
-			known := ofDemand[l.Demand]
+			known := ofNeed[count.Need]
 			i := slices.IndexFunc(known, func(at int) bool {
-				other := &b.lots[at]
+				other := &b.groups[at]
 				return other.match == next.match && other.tier == next.tier && slices.Equal(other.within.Labels, next.within.Labels)
 			})
 			if i < 0 {
-				ofDemand[l.Demand] = append(known, len(b.lots))
-				b.lots = append(b.lots, next)
+				ofNeed[count.Need] = append(known, len(b.groups))
+				b.groups = append(b.groups, next)
 			} else {
-				b.lots[known[i]].Pods += l.Pods
+				b.groups[known[i]].Pods += count.Pods
 			}
 		}
 	}
-	slices.SortStableFunc(b.lots, func(x, y lot) int {
-		return cmp.Or(cmp.Compare(y.Demand.Size, x.Demand.Size), slices.Compare(y.Demand.Request, x.Demand.Request), model.ByDemand(x.Load, y.Load))
+	slices.SortStableFunc(b.groups, func(x, y batchGroup) int {
+		return cmp.Or(cmp.Compare(y.Need.Size, x.Need.Size), slices.Compare(y.Need.Request, x.Need.Request), model.ByNeed(x.PodCount, y.PodCount))
 	})
 }
 
-// keptKeys returns the topology keys whose domains the pods keep: all if a hard rule depends on them, and else those of which they have several.
-func (b *batch) keptKeys(d *model.Demand) []string {
-	if d.TiedToDomain {
-		return d.DomainKeys
+// keptKeys returns the topology keys for which the pods stay in their domains. If a hard rule depends on the domains, these are all keys. Otherwise
+// they are the keys of soft constraints for which the pods are in several domains.
+func (b *batch) keptKeys(need *model.Need) []string {
+	if need.TiedToDomain {
+		return need.DomainKeys
 	}
-	return slices.DeleteFunc(slices.Clone(d.Soft), func(key string) bool { return b.DomainsWith(d, key) < 2 })
+	return slices.DeleteFunc(slices.Clone(need.SoftSpreadKeys), func(key string) bool { return b.DomainsWith(need, key) < 2 })
 }
 
-// addTypes lists the pools that may replace the hosts.
+// addTypes lists the pools that may replace the nodes.
 func (b *batch) addTypes() {
-	loads := make([]model.Load, len(b.lots))
-	for i, l := range b.lots {
-		loads[i] = l.Load
+	counts := make([]model.PodCount, len(b.groups))
+	for i, group := range b.groups {
+		counts[i] = group.PodCount
 	}
-	first := b.hosts[0]
-	for pl := range b.LaunchablePools(loads...) {
-		useful := slices.ContainsFunc(b.lots, func(l lot) bool { return b.accepts(&l, pl) })
-		if useful && pl.Occupied == nil && (!first.Added() || pl.Choice == first.Pool.Choice) {
-			b.types = append(b.types, pl)
+	first := b.nodes[0]
+	for pool := range b.LaunchablePools(counts...) {
+		useful := slices.ContainsFunc(b.groups, func(group batchGroup) bool { return b.accepts(&group, pool) })
+		if useful && pool.Occupied == nil && (!first.IsNew() || pool.Choice == first.Pool.Choice) {
+			b.types = append(b.types, pool)
 		}
 	}
 	slices.SortFunc(b.types, model.CheapestFirst)
-	for _, pl := range b.types {
-		room := withVolumes(pl.Shape.Room, volumesPerNode)
-		b.input.Types = append(b.input.Types, nodeset.Type{Cost: pl.Cost, Zone: pl.Zone, Room: room, Stock: b.Stock[pl.Index], Uses: pl.Uses})
+	for _, pool := range b.types {
+		room := withVolumes(pool.Shape.Room, volumesPerNode)
+		b.input.Types = append(b.input.Types, nodeset.Type{Cost: pool.Cost, Zone: pool.Zone, Room: room, Stock: b.Stock[pool.Index], Uses: pool.LimitUses})
 	}
-	b.input.Quotas = slices.Clone(b.Left)
-	b.input.NodesInZone = slices.Clone(b.InZone)
+	b.input.Quotas = slices.Clone(b.LimitsLeft)
+	b.input.NodesInZone = slices.Clone(b.NodesInZone)
 }
 
 // volumesPerNode is how many volumes a node of a set gets. Its real limit is unknown until it runs. Most types of EC2 have 28 attachments,
@@ -131,31 +133,31 @@ func withVolumes(v model.Vector, volumes int32) []int64 {
 	return append(slices.Clip(v), int64(min(volumes, volumesPerNode)))
 }
 
-func (b *batch) accepts(l *lot, pl *model.Pool) bool {
+func (b *batch) accepts(group *batchGroup, pool *model.Pool) bool {
 	const rules = model.ForAnyNode | model.CheckPorts | model.CheckExpectedPorts | model.CheckDaemons
-	sh := pl.Shape
-	return pl.Tier == l.tier && sh.Match(l.Demand) >= l.match && l.within.Allows(sh) && b.RoomOnNew(sh, l.Demand, rules) > 0
+	shape := pool.Shape
+	return pool.Tier == group.tier && shape.Match(group.Need) >= group.match && group.within.Allows(shape) && b.PodsThatFitOnNew(shape, group.Need, rules) > 0
 }
 
 // search returns nodes with the batch's pods that are not part of the plan, and the level that they reach; nil if it finds none.
-func (b *batch) search(level nodeset.Level, effort int) (drafts []*model.Host, reached nodeset.Level) {
-	result, spent := b.known.Search(&b.input, level, min(effort, b.Effort))
+func (b *batch) search(level nodeset.Level, effort int) (drafts []*model.Node, reached nodeset.Level) {
+	result, spent := b.cache.Search(&b.input, level, min(effort, b.Effort))
 	b.Spend(spent)
 	if result == nil {
 		return nil, level
 	}
 	for _, n := range result.Nodes {
-		h := model.NewHost(b.types[n.Type])
-		for _, i := range n.Lots {
-			h.Put(b.lots[i].Demand, 1)
+		node := model.NewDraft(b.types[n.Type])
+		for _, i := range n.Groups {
+			node.Put(b.groups[i].Need, 1)
 		}
-		drafts = append(drafts, h)
+		drafts = append(drafts, node)
 	}
 	return drafts, result.Level
 }
 
 // searchRoomy returns nodes that hold the pods in many orders, with much spare room; nil if it finds none.
-func (b *batch) searchRoomy(effort int) []*model.Host {
+func (b *batch) searchRoomy(effort int) []*model.Node {
 	roomy := *b
 	roomy.input.Spare = roomySpare
 	roomy.input.Shuffles = shufflesForAnyOrder

@@ -8,33 +8,36 @@ import (
 	"github.com/drover-sh/drover/internal/plan/nodeset"
 )
 
-// proposals returns sets of nodes that are better than the batch's hosts, the best first.
-func (b *batch) proposals(effort int) (proposals [][]*model.Host) {
-	best := b.hosts
+// proposals returns sets of nodes that are better than the batch's nodes, the best first.
+func (b *batch) proposals(effort int) (proposals [][]*model.Node) {
+	best := b.nodes
 	reached := nodeset.Required
-	propose := func(drafts []*model.Host) {
+	propose := func(drafts []*model.Node) {
 		if drafts != nil {
 			best = drafts
 			proposals = slices.Insert(proposals, 0, drafts)
 		}
 	}
-	if drafts, level := b.search(nodeset.Required, effort); drafts != nil && mathutil.CompareCosts(model.TotalCost(drafts), model.TotalCost(best)) < 0 {
+	drafts, level := b.search(nodeset.Required, effort)
+	if drafts != nil && mathutil.CompareCosts(model.TotalCost(drafts), model.TotalCost(best)) < 0 {
 		propose(drafts)
 		reached = level
 	}
-	propose(b.widerThan(best, reached, effort))
+	propose(b.betterSpreadThan(best, reached, effort))
 	if b.mayStrandPods(best) {
-		if drafts := b.searchRoomy(effort); b.Enlarged || model.TotalCost(drafts) < model.TotalCost(b.hosts) {
+		drafts = b.searchRoomy(effort)
+		if b.EnlargedAtLimit || model.TotalCost(drafts) < model.TotalCost(b.nodes) {
 			propose(drafts)
 		}
 	}
 	return proposals
 }
 
-// widerThan returns the nodes that meet most wishes, and cost at most Cluster.PreferenceShare more than the hosts; nil if none meet more than these.
-func (b *batch) widerThan(hosts []*model.Host, reached nodeset.Level, effort int) []*model.Host {
-	limit := (1 + b.PreferenceShare) * b.withoutNodePrice(hosts)
-	for _, level := range slices.Backward(b.wishes) {
+// betterSpreadThan returns drafts that meet as many optional caps as possible, and cost at most Cluster.PreferenceShare more than the nodes. It
+// returns nil if no such drafts get beyond the level reached.
+func (b *batch) betterSpreadThan(nodes []*model.Node, reached nodeset.Level, effort int) []*model.Node {
+	limit := (1 + b.PreferenceShare) * b.withoutNodePrice(nodes)
+	for _, level := range slices.Backward(b.preferredLevels) {
 		if level <= reached {
 			break
 		}
@@ -45,23 +48,24 @@ func (b *batch) widerThan(hosts []*model.Host, reached nodeset.Level, effort int
 	return nil
 }
 
-// mayStrandPods reports whether a scheduler that ignores plans may fail to place some pods on the hosts, and a limit then leaves too few nodes for them.
-func (b *batch) mayStrandPods(hosts []*model.Host) (may bool) {
-	if !b.IgnoresPlans || len(hosts) < 2 || b.lots[0].Demand == b.lots[len(b.lots)-1].Demand {
+// mayStrandPods reports whether a scheduler that ignores plans may fail to place some pods on the nodes, and a limit then leaves too few nodes for them.
+func (b *batch) mayStrandPods(nodes []*model.Node) (may bool) {
+	hasOneNeed := b.groups[0].Need == b.groups[len(b.groups)-1].Need
+	if !b.IgnoresPlans || len(nodes) < 2 || hasOneNeed {
 		return false
 	}
 	further := 1
-	if slices.ContainsFunc(b.lots, func(l lot) bool { return l.Demand.TiedToHost }) {
-		further = len(hosts) // each remaining pod of a service may need its own
+	if slices.ContainsFunc(b.groups, func(group batchGroup) bool { return group.Need.TiedToNode }) {
+		further = len(nodes) // each remaining pod of a service may need its own
 	}
-	b.Drafting(b.hosts, func() {
-		b.Buy(1, hosts...)
-		may = slices.ContainsFunc(hosts, func(h *model.Host) bool { return b.LeavesFewerNodes(h, further) })
+	b.WithDraftStock(b.nodes, func() {
+		b.TakeStock(1, nodes...)
+		may = slices.ContainsFunc(nodes, func(node *model.Node) bool { return b.LeavesFewerNodes(node, further) })
 	})
 	return may
 }
 
-// withoutNodePrice is TotalCost without the cost of nodes besides their offering's price.
-func (b *batch) withoutNodePrice(hosts []*model.Host) float64 {
-	return model.TotalCost(hosts) - b.NodePrice*float64(len(hosts))
+// withoutNodePrice is like TotalCost, without the cost of nodes besides their offering's price.
+func (b *batch) withoutNodePrice(nodes []*model.Node) float64 {
+	return model.TotalCost(nodes) - b.NodePrice*float64(len(nodes))
 }

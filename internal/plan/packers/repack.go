@@ -14,11 +14,11 @@ import (
 type Packing struct {
 	p      *model.Placement
 	spare  float64 // part of each node to leave free
-	pods   []*portion
-	kinds  []*kind
+	groups []*podGroup
+	kinds  []*nodeKind
 	basis  []pattern
 	count  []float64   // number of nodes with each pattern of the basis
-	prices []float64   // of a pod of each portion
+	prices []float64   // of a pod of each group
 	rows   [][]float64 // the inverse of the basis
 	// values, taken, open and free are reused buffers.
 	values []float64
@@ -26,14 +26,14 @@ type Packing struct {
 	open   []int
 	free   model.Vector
 	// Replaced are the nodes before.
-	Replaced []*model.Host
-	// hosts are those of the result. limit and cost are the total costs before and after.
-	hosts       []*model.Host
+	Replaced []*model.Node
+	// nodes are those of the result. limit and cost are the total costs before and after.
+	nodes       []*model.Node
 	limit, cost float64
 }
 
-// kind is an offering in domains that accept the same pods at the same cost.
-type kind struct {
+// nodeKind is an offering in domains that accept the same pods at the same cost.
+type nodeKind struct {
 	pools   []*model.Pool
 	room    model.Vector
 	cost    float64
@@ -42,17 +42,17 @@ type kind struct {
 	fractions *mathutil.LinearProgram
 }
 
-func (t *kind) isLike(pl *model.Pool) bool {
-	first := t.pools[0]
-	return first.Offering == pl.Offering && first.Choice == pl.Choice && first.Cost == pl.Cost && slices.Equal(first.Shape.Room, pl.Shape.Room)
+func (kind *nodeKind) isLike(pool *model.Pool) bool {
+	first := kind.pools[0]
+	return first.Offering == pool.Offering && first.Choice == pool.Choice && first.Cost == pool.Cost && slices.Equal(first.Shape.Room, pool.Shape.Room)
 }
 
-// losesTo reports whether nodes of another kind are in ample stock, and hold the same pods for less. Unlike the shortlist, it compares domains.
-func (t *kind) losesTo(other *kind) bool {
-	if other.cost >= t.cost || other.pools[0].Available < model.AmpleStock || !model.MayCover(other.pools[0], t.pools[0]) {
+// isDominatedBy reports whether nodes of another kind are in ample stock, and hold the same pods for less. Unlike the shortlist, it compares domains.
+func (kind *nodeKind) isDominatedBy(other *nodeKind) bool {
+	if other.cost >= kind.cost || other.pools[0].Available < model.AmpleStock || !model.MayCover(other.pools[0], kind.pools[0]) {
 		return false
 	}
-	for j, accepts := range t.accepts {
+	for j, accepts := range kind.accepts {
 		if accepts && !other.accepts[j] {
 			return false
 		}
@@ -62,287 +62,299 @@ func (t *kind) losesTo(other *kind) bool {
 
 // pattern is a set of pods that fits on a node of a kind.
 type pattern struct {
-	*kind
-	parts []part
+	*nodeKind
+	shares []groupShare
 }
 
-// part is a number of pods of a portion.
-type part struct {
-	of   int // the index of the portion
-	pods int32
+// groupShare is a number of pods of a group.
+type groupShare struct {
+	group int // the index of the group
+	pods  int32
 }
 
-// portion is the pods of a demand that have to stay in the same domains, and get nodes of the same tier with at least a match.
-type portion struct {
-	demand *model.Demand
-	within model.Where
+// podGroup is the pods of a need that have to stay in the same domains. Their new nodes are of one tier, and reach at least the match.
+type podGroup struct {
+	need   *model.Need
+	within model.NodeFilter
 	tier   int
 	match  model.Match
 	pods   int32
 	left   int32 // pods without a node
 }
 
-// fits reports whether a node that is not part of the plan may get one more pod of the portion.
-func (k *Packing) fits(l *portion, h *model.Host) bool {
-	return h.Tier == l.tier && h.Shape.Match(l.demand) >= l.match && k.p.Room(h, l.demand, model.ForAnyNode) > 0 && l.within.Allows(h.Shape)
+// fits reports whether a node that is not part of the plan may get one more pod of the group.
+func (pk *Packing) fits(group *podGroup, node *model.Node) bool {
+	return node.Tier == group.tier && node.Shape.Match(group.need) >= group.match && pk.p.PodsThatFit(node, group.need, model.ForAnyNode) > 0 &&
+		group.within.Allows(node.Shape)
 }
 
-// maxPortions bounds how many portions are packed together, as the time grows with the square of their number.
-const maxPortions = 64
+// maxGroups bounds how many groups are packed together, as the time grows with the square of their number.
+const maxGroups = 64
 
-// Repack replaces nodes that the plan adds by cheaper ones for the same pods, and leaves the part spare of them free. It
-// reports whether it has replaced any.
+// Repack replaces new nodes by cheaper ones for the same pods. It leaves the fraction spare of each node free. It reports whether it has replaced any.
 func Repack(p *model.Placement, spare float64) (changed bool) {
 	if p.IgnoresPlans {
 		return false // the scheduler would not place the pods like this
 	}
-	k := &Packing{p: p, spare: spare}
-	for _, h := range slices.SortedStableFunc(slices.Values(p.AddedHosts()), compareParts) {
-		if h.Pods == 0 || h.Claimed() || h.Has(func(d *model.Demand) bool { return !p.Interchangeable(d) || p.TallyOf(d).Need != nil }) {
+	pk := &Packing{p: p, spare: spare}
+	isConstrained := func(need *model.Need) bool { return !p.FreelyPackable(need) || p.StateOf(need).Search != nil }
+	for _, node := range slices.SortedStableFunc(slices.Values(p.NewNodes()), compareParts) {
+		if node.Pods == 0 || node.Preempts() || node.HasNeed(isConstrained) {
 			continue
 		}
-		if len(k.pods) >= maxPortions || (len(k.Replaced) > 0 && compareParts(k.Replaced[0], h) != 0) {
-			changed = k.replace() || changed
-			k = &Packing{p: p, spare: spare}
+		if len(pk.groups) >= maxGroups || (len(pk.Replaced) > 0 && compareParts(pk.Replaced[0], node) != 0) {
+			changed = pk.replace() || changed
+			pk = &Packing{p: p, spare: spare}
 		}
-		k.include(h)
+		pk.include(node)
 	}
-	return k.replace() || changed
+	return pk.replace() || changed
 }
 
-// compareParts sorts added hosts into the parts that are replaced separately: by tier, the highest first, and by their chosen labels.
-func compareParts(a, b *model.Host) int {
+// compareParts sorts new nodes into the parts that are replaced separately: by tier, the highest first, and by their chosen labels.
+func compareParts(a, b *model.Node) int {
 	return cmp.Or(b.Tier-a.Tier, model.CompareChoices(a.Pool.Choice, b.Pool.Choice))
 }
 
-// partsOf divides added hosts by compareParts.
-func partsOf(hosts []*model.Host) (parts [][]*model.Host) {
-	for _, h := range slices.SortedStableFunc(slices.Values(hosts), compareParts) {
-		if last := len(parts) - 1; last >= 0 && compareParts(parts[last][0], h) == 0 {
-			parts[last] = append(parts[last], h)
+// partsOf divides new nodes by compareParts.
+func partsOf(nodes []*model.Node) (parts [][]*model.Node) {
+	for _, node := range slices.SortedStableFunc(slices.Values(nodes), compareParts) {
+		if last := len(parts) - 1; last >= 0 && compareParts(parts[last][0], node) == 0 {
+			parts[last] = append(parts[last], node)
 		} else {
-			parts = append(parts, []*model.Host{h})
+			parts = append(parts, []*model.Node{node})
 		}
 	}
 	return parts
 }
 
 // ForMachines returns the packing for the pods of running machines. It includes as many of them as one packing takes.
-func ForMachines(p *model.Placement, machines []model.Ranked) *Packing {
-	k := &Packing{p: p}
-	for _, h := range machines {
-		if len(k.pods) < maxPortions {
-			k.include(h.Host)
+func ForMachines(p *model.Placement, machines []model.SortedNode) *Packing {
+	pk := &Packing{p: p}
+	for _, node := range machines {
+		if len(pk.groups) < maxGroups {
+			pk.include(node.Node)
 		}
 	}
-	if k.Mixed() {
-		k.spare = model.SpareRoom
+	if pk.Mixed() {
+		pk.spare = model.SpareRoom
 	}
-	return k
+	return pk
 }
 
 // Mixed reports whether the pods differ, or have to be in different domains.
-func (k *Packing) Mixed() bool { return len(k.pods) > 1 }
+func (pk *Packing) Mixed() bool { return len(pk.groups) > 1 }
 
-// include adds a host to those that are replaced, and its pods to the portions.
-func (k *Packing) include(h *model.Host) {
-	k.Replaced = append(k.Replaced, h)
-	k.limit += h.Cost
-	for _, l := range h.Loads {
-		w := l.Demand.DomainsOf(h, l.Demand.DomainKeys...)
-		tier := tierOfSuccessor(k.p, h, l)
-		match := k.p.MatchFor(h, l)
-		i := slices.IndexFunc(k.pods, func(o *portion) bool {
-			return o.demand == l.Demand && o.tier == tier && o.match == match && slices.Equal(o.within.Labels, w.Labels)
+// include adds a node to those that are replaced, and its pods to the groups.
+func (pk *Packing) include(node *model.Node) {
+	pk.Replaced = append(pk.Replaced, node)
+	pk.limit += node.Cost
+	for _, count := range node.PodCounts {
+		filter := count.Need.DomainsOf(node, count.Need.DomainKeys...)
+		tier := tierOfReplacement(pk.p, node, count)
+		match := pk.p.MatchFor(node, count)
+		i := slices.IndexFunc(pk.groups, func(o *podGroup) bool {
+			return o.need == count.Need && o.tier == tier && o.match == match && slices.Equal(o.within.Labels, filter.Labels)
 		})
 		if i < 0 {
-			i = len(k.pods)
-			k.pods = append(k.pods, &portion{demand: l.Demand, within: w, tier: tier, match: match})
+			i = len(pk.groups)
+			pk.groups = append(pk.groups, &podGroup{need: count.Need, within: filter, tier: tier, match: match})
 		}
-		k.pods[i].pods += l.Pods
-		k.pods[i].left += l.Pods
+		pk.groups[i].pods += count.Pods
+		pk.groups[i].left += count.Pods
 	}
 }
 
-// tierOfSuccessor returns the tier of the new nodes for a load of a host that is replaced.
-func tierOfSuccessor(p *model.Placement, h *model.Host, l model.Load) int {
-	if h.Added() {
-		return h.Tier
+// tierOfReplacement returns the tier of the new nodes for some pods of a node that is replaced.
+func tierOfReplacement(p *model.Placement, node *model.Node, count model.PodCount) int {
+	if node.IsNew() {
+		return node.Tier
 	}
-	return p.TierFor(h, l)
+	return p.TierFor(node, count)
 }
 
-// replace replaces the included hosts by cheaper ones for the same pods, if there are any.
-func (k *Packing) replace() bool {
-	return len(k.Replaced) > 1 && k.p.Improve(k.p.Replacing(k.Replaced, k.Solve))
+// replace replaces the included nodes by cheaper ones for the same pods, if there are any.
+func (pk *Packing) replace() bool {
+	return len(pk.Replaced) > 1 && pk.p.TryProposal(pk.p.ProposeReplacement(pk.Replaced, pk.Solve))
 }
 
 // addKinds lists the nodes that can be launched for the pods.
-func (k *Packing) addKinds() {
-	loads := make([]model.Load, len(k.pods))
-	for j, l := range k.pods {
-		loads[j].Demand = l.demand
+func (pk *Packing) addKinds() {
+	counts := make([]model.PodCount, len(pk.groups))
+	for j, group := range pk.groups {
+		counts[j].Need = group.need
 	}
-	for pl := range k.p.LaunchablePools(loads...) {
-		if pl.Occupied != nil {
+	for pool := range pk.p.LaunchablePools(counts...) {
+		if pool.Occupied != nil {
 			continue
 		}
-		draft := model.NewHost(pl)
+		draft := model.NewDraft(pool)
 		room := draft.Free
-		room.Reduce(k.spare, room)
-		accepts := make([]bool, len(k.pods))
-		for j, l := range k.pods {
-			accepts[j] = k.fits(l, draft)
+		room.Reduce(pk.spare, room)
+		accepts := make([]bool, len(pk.groups))
+		for j, group := range pk.groups {
+			accepts[j] = pk.fits(group, draft)
 		}
-		if last := len(k.kinds) - 1; last >= 0 && k.kinds[last].isLike(pl) && slices.Equal(k.kinds[last].accepts, accepts) {
-			k.kinds[last].pools = append(k.kinds[last].pools, pl)
+		if last := len(pk.kinds) - 1; last >= 0 && pk.kinds[last].isLike(pool) && slices.Equal(pk.kinds[last].accepts, accepts) {
+			pk.kinds[last].pools = append(pk.kinds[last].pools, pool)
 		} else if slices.Contains(accepts, true) {
-			k.kinds = append(k.kinds, &kind{pools: []*model.Pool{pl}, room: room, cost: pl.Cost, accepts: accepts})
+			pk.kinds = append(pk.kinds, &nodeKind{pools: []*model.Pool{pool}, room: room, cost: pool.Cost, accepts: accepts})
 		}
 	}
-	if len(k.kinds) > model.FewPools {
-		k.dropLosers()
+	if len(pk.kinds) > model.FewPools {
+		pk.dropDominated()
 	}
-	for _, t := range k.kinds {
-		t.fractions = k.fractions(t.room)
+	for _, kind := range pk.kinds {
+		kind.fractions = pk.fractions(kind.room)
 	}
 }
 
-// dropLosers removes the kinds that lose to another. That is transitive, so each is compared only with the cheaper ones that stay.
-func (k *Packing) dropLosers() {
-	var kept [][]*kind // by the limits that they use, as each NodePool has its own
-	lost := map[*kind]bool{}
-	for _, t := range slices.SortedFunc(slices.Values(k.kinds), func(a, b *kind) int { return cmp.Compare(a.cost, b.cost) }) {
-		rivals := func(group []*kind) bool { return model.UsesOnlyLimitsOf(group[0].pools[0], t.pools[0]) }
-		lost[t] = slices.ContainsFunc(kept, func(group []*kind) bool { return rivals(group) && slices.ContainsFunc(group, t.losesTo) })
-		own := slices.IndexFunc(kept, func(group []*kind) bool {
-			return rivals(group) && model.UsesOnlyLimitsOf(t.pools[0], group[0].pools[0])
-		})
-		switch {
-		case lost[t]:
-		case own < 0:
-			kept = append(kept, []*kind{t})
-		default:
-			kept[own] = append(kept[own], t)
+// dropDominated removes the kinds that another kind dominates. That relation is transitive, so each kind is compared only with the cheaper ones that stay.
+func (pk *Packing) dropDominated() {
+	var kept [][]*nodeKind // grouped by the limits that they use, because each NodePool has its own
+	dominated := map[*nodeKind]bool{}
+	cheapestFirst := func(a, b *nodeKind) int { return cmp.Compare(a.cost, b.cost) }
+	for _, kind := range slices.SortedFunc(slices.Values(pk.kinds), cheapestFirst) {
+		comparableTo := func(group []*nodeKind) bool { return model.UsesOnlyLimitsOf(group[0].pools[0], kind.pools[0]) }
+		dominates := func(group []*nodeKind) bool {
+			return comparableTo(group) && slices.ContainsFunc(group, kind.isDominatedBy)
+		}
+		if slices.ContainsFunc(kept, dominates) {
+			dominated[kind] = true
+			continue
+		}
+		hasSameLimits := func(group []*nodeKind) bool {
+			return comparableTo(group) && model.UsesOnlyLimitsOf(kind.pools[0], group[0].pools[0])
+		}
+		if i := slices.IndexFunc(kept, hasSameLimits); i >= 0 {
+			kept[i] = append(kept[i], kind)
+		} else {
+			kept = append(kept, []*nodeKind{kind})
 		}
 	}
-	k.kinds = slices.DeleteFunc(k.kinds, func(t *kind) bool { return lost[t] })
+	pk.kinds = slices.DeleteFunc(pk.kinds, func(kind *nodeKind) bool { return dominated[kind] })
 }
 
-// goodEnough: if a node's pods are worth more than this part of its cost, other kinds are not tried.
+// goodEnough is the ratio of a pattern's value to its cost above which no other kinds are tried.
 const goodEnough = 0.95
 
 // Solve returns drafts for all pods that cost less than the nodes before; nil if it finds none.
-func (k *Packing) Solve() (drafts []*model.Host) {
-	k.p.Drafting(nil, func() {
-		if k.buyDrafts() {
-			drafts = k.hosts
+func (pk *Packing) Solve() (drafts []*model.Node) {
+	pk.p.WithDraftStock(nil, func() {
+		if pk.buyDrafts() {
+			drafts = pk.nodes
 		}
 	})
 	return drafts
 }
 
-func (k *Packing) buyDrafts() bool {
-	k.addKinds()
-	if !k.start() {
+// buyDrafts solves the linear program, and rounds the solution to whole nodes. It reports whether these hold all pods, and cost less than the nodes before.
+func (pk *Packing) buyDrafts() bool {
+	pk.addKinds()
+	if !pk.start() {
 		return false
 	}
-	k.values = make([]float64, len(k.pods))
-	k.taken = make([]int32, len(k.pods))
-	k.free = make(model.Vector, len(k.p.Space.Names))
-	k.sortKinds()
-	k.improve()
-	for i, next := range k.basis {
-		k.add(next, int(k.count[i]+mathutil.Tiny))
+	pk.values = make([]float64, len(pk.groups))
+	pk.taken = make([]int32, len(pk.groups))
+	pk.free = make(model.Vector, len(pk.p.Space.Names))
+	pk.sortKinds()
+	pk.improve()
+	for i, next := range pk.basis {
+		pk.add(next, int(pk.count[i]+mathutil.Tiny))
 	}
-	for i, next := range k.basis {
-		if _, part := math.Modf(k.count[i]); part >= 0.5 {
-			k.add(next, min(1, k.times(next)))
+	for i, next := range pk.basis {
+		if _, part := math.Modf(pk.count[i]); part >= 0.5 {
+			pk.add(next, min(1, pk.times(next)))
 		}
 	}
-	k.fillGaps()
-	for k.podsLeft() {
-		var best pattern
-		ratio := 0.0
-		for _, t := range k.kinds {
-			if k.pool(t) == nil {
-				continue
-			}
-			if next, worth := k.fill(t, ratio*t.cost); worth > 0 {
-				best = next
-				ratio = worth / t.cost
-				if ratio > goodEnough {
-					break
-				}
-			}
-		}
-		if ratio == 0 || k.cost >= k.limit {
+	pk.fillGaps()
+	for pk.podsLeft() {
+		best, found := pk.bestPattern()
+		if !found || pk.cost >= pk.limit {
 			break
 		}
-		k.add(best, max(1, k.times(best)))
+		pk.add(best, max(1, pk.times(best)))
 	}
-	return mathutil.CompareCosts(k.cost, k.limit) < 0 && !k.podsLeft()
+	return mathutil.CompareCosts(pk.cost, pk.limit) < 0 && !pk.podsLeft()
 }
 
-func (k *Packing) podsLeft() bool {
-	return slices.ContainsFunc(k.pods, func(l *portion) bool { return l.left > 0 })
+// bestPattern returns the pattern for the remaining pods with the highest value for its cost, among the kinds with stock.
+func (pk *Packing) bestPattern() (best pattern, found bool) {
+	ratio := 0.0
+	for _, kind := range pk.kinds {
+		if pk.pool(kind) == nil {
+			continue
+		}
+		if next, value := pk.fill(kind, ratio*kind.cost); value > 0 {
+			best = next
+			ratio = value / kind.cost
+			if ratio > goodEnough {
+				break
+			}
+		}
+	}
+	return best, ratio != 0
+}
+
+func (pk *Packing) podsLeft() bool {
+	return slices.ContainsFunc(pk.groups, func(group *podGroup) bool { return group.left > 0 })
 }
 
 // times returns how many nodes with the pattern the remaining pods fill.
-func (k *Packing) times(next pattern) int {
+func (pk *Packing) times(next pattern) int {
 	n := int32(math.MaxInt32)
-	for _, l := range next.parts {
-		n = min(n, k.pods[l.of].left/l.pods)
+	for _, share := range next.shares {
+		n = min(n, pk.groups[share.group].left/share.pods)
 	}
 	return int(n)
 }
 
 // add adds up to n nodes with the pattern, as long as there are stock and pods for them.
-func (k *Packing) add(next pattern, n int) {
+func (pk *Packing) add(next pattern, n int) {
 	for range n {
-		pl := k.pool(next.kind)
-		if pl == nil {
+		pool := pk.pool(next.nodeKind)
+		if pool == nil {
 			return
 		}
-		h := model.NewHost(pl)
-		copy(h.Free, next.room)
-		for _, l := range next.parts {
-			k.pods[l.of].put(h, l.pods)
+		node := model.NewDraft(pool)
+		copy(node.Free, next.room)
+		for _, share := range next.shares {
+			pk.groups[share.group].put(node, share.pods)
 		}
-		if h.Pods == 0 {
+		if node.Pods == 0 {
 			return
 		}
-		k.p.Buy(1, h)
-		k.cost += h.Cost
-		k.hosts = append(k.hosts, h)
+		pk.p.TakeStock(1, node)
+		pk.cost += node.Cost
+		pk.nodes = append(pk.nodes, node)
 	}
 }
 
 // put places up to n of the remaining pods on a node.
-func (l *portion) put(h *model.Host, n int32) {
-	n = min(n, l.left, model.FitCount(h.Free, l.demand))
+func (group *podGroup) put(node *model.Node, n int32) {
+	n = min(n, group.left, model.FitCount(node.Free, group.need))
 	if n > 0 {
-		l.left -= n
-		h.Put(l.demand, n)
+		group.left -= n
+		node.Put(group.need, n)
 	}
 }
 
 // fillGaps places remaining pods on nodes with free room, as some patterns were not filled completely.
-func (k *Packing) fillGaps() {
-	for _, l := range k.pods {
-		for _, h := range k.hosts {
-			if l.left > 0 && k.fits(l, h) {
-				l.put(h, l.left)
+func (pk *Packing) fillGaps() {
+	for _, group := range pk.groups {
+		for _, node := range pk.nodes {
+			if group.left > 0 && pk.fits(group, node) {
+				group.put(node, group.left)
 			}
 		}
 	}
 }
 
 // pool returns the pool for the next node of a kind, in the zone with fewest nodes; nil if there is no stock.
-func (k *Packing) pool(t *kind) (best *model.Pool) {
-	for _, pl := range t.pools {
-		if k.p.Launchable(pl) > 0 && (best == nil || k.p.InZone[pl.Zone] < k.p.InZone[best.Zone]) {
-			best = pl
+func (pk *Packing) pool(kind *nodeKind) (best *model.Pool) {
+	for _, pool := range kind.pools {
+		if pk.p.LaunchableNodes(pool) > 0 && (best == nil || pk.p.NodesInZone[pool.Zone] < pk.p.NodesInZone[best.Zone]) {
+			best = pool
 		}
 	}
 	return best

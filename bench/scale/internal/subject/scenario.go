@@ -111,11 +111,11 @@ func (p *player) run(step files.Step, rollUp *rollups.RollUp) files.Plans {
 func (p *player) plan(offerings []capacity.Offering, clusters []*plan.Cluster) []plan.Plan {
 	plans := plan.Fleet(offerings, clusters)
 	for i := range plans {
-		if plans[i].Reviewed {
+		if plans[i].Searched {
 			p.plans.Searches++
 		}
-		p.plans.Wasteful = p.plans.Wasteful || plans[i].Wasteful
-		plans[i].Wasteful = false
+		p.plans.Wasteful = p.plans.Wasteful || plans[i].FoundSavings
+		plans[i].FoundSavings = false
 	}
 	return plans
 }

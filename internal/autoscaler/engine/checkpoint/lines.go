@@ -52,7 +52,7 @@ func decodeLines(data []byte) (r *Record, ok bool) {
 			return nil, false
 		}
 		if pods != nil {
-			r.Machines[i].Allotment.Pods = pods
+			r.Machines[i].Assignment.Pods = pods
 		}
 	}
 	return r, true
@@ -87,7 +87,7 @@ func cutPods(line []byte, ids map[string]string) (pods map[string]int32, rest []
 
 // EncodeMachine has the result of json.Marshal.
 func EncodeMachine(m *Machine) ([]byte, error) {
-	pods := m.Allotment.Pods
+	pods := m.Assignment.Pods
 	ids := slices.AppendSeq(make([]string, 0, len(pods)), maps.Keys(pods))
 	if len(ids) == 0 || slices.ContainsFunc(ids, func(id string) bool { return !isPlain(id) }) {
 		return json.Marshal(m)
@@ -96,7 +96,7 @@ func EncodeMachine(m *Machine) ([]byte, error) {
 	others := ids[:len(ids)-1]
 	last := ids[len(ids)-1]
 	withLast := *m
-	withLast.Allotment.Pods = map[string]int32{last: pods[last]}
+	withLast.Assignment.Pods = map[string]int32{last: pods[last]}
 	text, err := json.Marshal(&withLast)
 	if err != nil {
 		return nil, err

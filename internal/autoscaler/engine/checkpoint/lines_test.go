@@ -45,7 +45,7 @@ func TestLinesAreReadLikeJSONWhicheverByteIsWrong(t *testing.T) {
 
 func TestAMachineIsEncodedLikeJSON(t *testing.T) {
 	for _, pods := range []map[string]int32{nil, {"a": 1}, {"b": 10, "a": -1, "": 0}, {"<": 1, `"`: 2, "é": 3}} {
-		m := &Machine{ID: "m", Message: podsStart, Allotment: plan.Allotment{Pods: pods, Keeps: 1}}
+		m := &Machine{ID: "m", Message: podsStart, Assignment: plan.Assignment{Pods: pods, TargetUsage: 1}}
 		want, _ := json.Marshal(m)
 		if got, err := EncodeMachine(m); err != nil || !bytes.Equal(got, want) {
 			t.Errorf("got %s, %v, want %s", got, err, want)

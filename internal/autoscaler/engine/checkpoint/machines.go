@@ -27,21 +27,21 @@ type Shape struct {
 
 // Machine has the stored fields of a machine.Machine.
 type Machine struct {
-	ID          string         `json:"id"`
-	Shape       int            `json:"shape"`
-	State       machine.State  `json:"state"`
-	Since       time.Time      `json:"since"`
-	RequestedAt time.Time      `json:"requestedAt,omitzero"`
-	LaunchedAt  time.Time      `json:"launchedAt,omitzero"`
-	ProviderID  string         `json:"providerID,omitempty"`
-	NodeName    string         `json:"nodeName,omitempty"`
-	Message     string         `json:"message,omitempty"`
-	Allotment   plan.Allotment `json:"allotment,omitzero"`
-	Reclaim     string         `json:"reclaim,omitempty"`
-	Drained     bool           `json:"drained,omitempty"`
-	Released    bool           `json:"released,omitempty"`
-	Leaving     bool           `json:"leaving,omitempty"`
-	Interrupted bool           `json:"interrupted,omitempty"`
+	ID          string          `json:"id"`
+	Shape       int             `json:"shape"`
+	State       machine.State   `json:"state"`
+	Since       time.Time       `json:"since"`
+	RequestedAt time.Time       `json:"requestedAt,omitzero"`
+	LaunchedAt  time.Time       `json:"launchedAt,omitzero"`
+	ProviderID  string          `json:"providerID,omitempty"`
+	NodeName    string          `json:"nodeName,omitempty"`
+	Message     string          `json:"message,omitempty"`
+	Assignment  plan.Assignment `json:"allotment,omitzero"`
+	Reclaim     string          `json:"reclaim,omitempty"`
+	Drained     bool            `json:"drained,omitempty"`
+	Released    bool            `json:"released,omitempty"`
+	Leaving     bool            `json:"leaving,omitempty"`
+	Interrupted bool            `json:"interrupted,omitempty"`
 	// Replaced describes Replacement. From typedVersion on, only people read it.
 	Replaced    string                    `json:"replaced,omitempty"`
 	Replacement machine.ReplacementReason `json:"replacement,omitzero"`
@@ -62,7 +62,7 @@ func storedMachine(m *machine.Machine, shape int, nodeLabels []int) Machine {
 	closed := m.Closed && !m.Closure.Get().TurnSince.IsZero() // a closing for a saving has no turn, and ends with a restart
 	return Machine{
 		ID: m.ID, Shape: shape, State: m.State, Since: m.Since, RequestedAt: m.RequestedAt, LaunchedAt: m.LaunchedAt,
-		ProviderID: m.ProviderID, NodeName: m.NodeName, Message: m.Message, Allotment: m.Allotment, Reclaim: m.Reclaim,
+		ProviderID: m.ProviderID, NodeName: m.NodeName, Message: m.Message, Assignment: m.Assignment, Reclaim: m.Reclaim,
 		Drained: m.Drained, Released: m.Released, Leaving: m.Leaving() && !m.IsReplaced(), Learned: m.Learned,
 		Interrupted: m.Cause == capacity.RemovalInterrupted, Group: m.Group, NodeLabels: nodeLabels,
 		Replaced: m.ReplacedText(), Replacement: m.Replaced, Renewed: m.Renewed, Adopted: m.BeingAdopted(), Retried: m.Retried && m.State == machine.Requested,
@@ -98,7 +98,7 @@ func (r *Machine) machine(now time.Time, shape Shape) *machine.Machine {
 			Allocatable: shape.Allocatable, Taints: shape.Taints, RequestedAt: timeutil.NotAfter(now, r.RequestedAt), Template: shape.Template, Group: r.Group},
 		Departure: machine.Departure{CausedAt: now, Replaced: r.Replacement, Renewed: r.Renewed, Reclaim: r.Reclaim, Drained: r.Drained},
 		Cost:      shape.Cost, State: r.State.Interned(), Since: timeutil.NotAfter(now, r.Since), LaunchedAt: timeutil.NotAfter(now, r.LaunchedAt), ProviderID: r.ProviderID,
-		NodeName: r.NodeName, Message: r.Message, Allotment: r.Allotment, Released: r.Released, Learned: r.Learned, GrownAt: now, Offered: true,
+		NodeName: r.NodeName, Message: r.Message, Assignment: r.Assignment, Released: r.Released, Learned: r.Learned, GrownAt: now, Offered: true,
 		Adopted: r.Adopted, Retried: r.Retried, Found: r.Found, Closed: r.Closed, Loaded: true,
 	}
 	if !r.TurnSince.IsZero() {

@@ -14,13 +14,13 @@ import (
 	"github.com/drover-sh/drover/internal/plan"
 )
 
-// Version 1 of a Record has two forms. In the flat form, an allotment is a map of numbers with these keys:
+// Version 1 of a Record has two forms. In the flat form, an assignment is a map of numbers with these keys:
 //
 //	<need>         how many pods of the need are planned on the machine
 //	<need>/full    the scheduler has placed fewer pods of the need there than planned
 //	<need>/round   how many times in a row nodes were added for pods of the need that stayed pending
 //
-// The other form has a plan.Allotment.
+// The other form has a plan.Assignment.
 
 // lastRound is the round of the flat form after which no more nodes were added.
 const lastRound = 3
@@ -65,7 +65,7 @@ func (r *Record) unmarshalInSteps(data []byte) error {
 		storedFields
 		Machines []struct {
 			Machine
-			Allotment json.RawMessage `json:"allotment"`
+			Assignment json.RawMessage `json:"allotment"`
 		} `json:"machines"`
 	}
 	if err := unmarshalStrict(data, &in); err != nil {
@@ -74,8 +74,8 @@ func (r *Record) unmarshalInSteps(data []byte) error {
 	*r = Record(in.fields)
 	for i, m := range in.Machines {
 		var err error
-		if m.Machine.Allotment, err = r.readAllotment(m.Allotment); err != nil {
-			return fmt.Errorf("machines[%d].allotment: %.200s: %w", i, m.Allotment, err)
+		if m.Machine.Assignment, err = r.readAssignment(m.Assignment); err != nil {
+			return fmt.Errorf("machines[%d].allotment: %.200s: %w", i, m.Assignment, err)
 		}
 		r.Machines = append(r.Machines, m.Machine)
 	}
@@ -87,28 +87,28 @@ func unmarshalStrict(data []byte, into any) error {
 	return cmp.Or(err, errors.Join(unknown...))
 }
 
-// readAllotment reads an allotment in either form. If it is valid in both, it is not flat: IDs of needs are hashes.
-func (r *Record) readAllotment(data json.RawMessage) (plan.Allotment, error) {
-	var allotment plan.Allotment
+// readAssignment reads an assignment in either form. If it is valid in both, it is not flat: IDs of needs are hashes.
+func (r *Record) readAssignment(data json.RawMessage) (plan.Assignment, error) {
+	var assignment plan.Assignment
 	if len(data) == 0 {
-		return allotment, nil
+		return assignment, nil
 	}
-	err := unmarshalStrict(data, &allotment)
+	err := unmarshalStrict(data, &assignment)
 	if err == nil {
-		return allotment, nil
+		return assignment, nil
 	}
 	var flat map[string]int32
 	if unmarshalStrict(data, &flat) != nil {
-		return plan.Allotment{}, fmt.Errorf("must have either the fields pods, full, leaving and keeps, or only numbers by need: %w", err)
+		return plan.Assignment{}, fmt.Errorf("must have either the fields pods, full, leaving and keeps, or only numbers by need: %w", err)
 	}
 	if r.flat == nil {
 		r.flat = &flatRecord{rounds: map[string]int32{}}
 	}
-	return r.flat.allotment(flat)
+	return r.flat.assignment(flat)
 }
 
-// allotment converts a flat allotment, and records its rounds.
-func (f *flatRecord) allotment(flat map[string]int32) (out plan.Allotment, err error) {
+// assignment converts a flat assignment, and records its rounds.
+func (f *flatRecord) assignment(flat map[string]int32) (out plan.Assignment, err error) {
 	for _, key := range slices.Sorted(maps.Keys(flat)) {
 		need, mark, marked := strings.Cut(key, "/")
 		switch {
@@ -122,20 +122,20 @@ func (f *flatRecord) allotment(flat map[string]int32) (out plan.Allotment, err e
 		case mark == "round":
 			f.rounds[need] = max(f.rounds[need], flat[key])
 		default:
-			return plan.Allotment{}, fmt.Errorf("key %q: must be <need>, <need>/full or <need>/round", key)
+			return plan.Assignment{}, fmt.Errorf("key %q: must be <need>, <need>/full or <need>/round", key)
 		}
 	}
 	slices.Sort(out.Full)
 	return out, nil
 }
 
-// FlatSetbacks reports whether a record was read from the flat form, and returns the setbacks that replace its rounds.
-func FlatSetbacks(r *Record) (setbacks []plan.Setback, flat bool) {
+// FlatSchedulingBackoffs reports whether a record was read from the flat form, and returns the scheduling back-offs that replace its rounds.
+func FlatSchedulingBackoffs(r *Record) (schedulingBackoffs []plan.SchedulingBackoff, flat bool) {
 	if r.flat == nil {
 		return nil, false
 	}
 	for _, need := range slices.Sorted(maps.Keys(r.flat.rounds)) {
-		setbacks = append(setbacks, plan.Setback{Need: need, Closed: r.flat.rounds[need] >= lastRound})
+		schedulingBackoffs = append(schedulingBackoffs, plan.SchedulingBackoff{Need: need, Closed: r.flat.rounds[need] >= lastRound})
 	}
-	return setbacks, true
+	return schedulingBackoffs, true
 }

@@ -12,12 +12,12 @@ type Grant struct {
 	Count int32     `json:"count"`
 }
 
-// Setback is a plan.Setback with a time limit.
+// SchedulingBackoff is a plan.SchedulingBackoff with a time limit.
 //
 //   - Without an offering, it lasts while pods of the need are pending. Until is the end of the search's pause.
 //   - With Pods, nodes of the pool get at most that many pods before Until.
 //   - Otherwise a node of the pool got no pod. The pool is avoided while the search lasts, and then before Until.
-type Setback struct {
+type SchedulingBackoff struct {
 	Need     string `json:"need"`
 	Offering string `json:"offering,omitempty"`
 	Domain   string `json:"domain,omitempty"`
@@ -25,7 +25,7 @@ type Setback struct {
 	// Failures is how many times in a row nodes have not helped. If Pods is 0, a pool with failures is closed.
 	Failures int       `json:"failures,omitempty"`
 	Until    time.Time `json:"until,omitzero"`
-	// PortUntil is until when plan.Setback.HostPort is set.
+	// PortUntil is until when plan.SchedulingBackoff.HostPort is set.
 	PortUntil time.Time `json:"portUntil,omitzero"`
 	// Running is how many pods of the need had a node at that time. If there are more later, the pause ends.
 	Running int32 `json:"running,omitempty"`

@@ -33,11 +33,11 @@ type Record struct {
 	Version int    `json:"version"`
 	Cluster string `json:"cluster"`
 	// Shapes are the fields that many machines share.
-	Shapes   []Shape   `json:"shapes,omitempty"`
-	Machines []Machine `json:"machines,omitempty"`
-	Reclaims []Reclaim `json:"reclaims,omitempty"`
-	Grants   []Grant   `json:"grants,omitempty"`
-	Setbacks []Setback `json:"setbacks,omitempty"`
+	Shapes             []Shape             `json:"shapes,omitempty"`
+	Machines           []Machine           `json:"machines,omitempty"`
+	Reclaims           []Reclaim           `json:"reclaims,omitempty"`
+	Grants             []Grant             `json:"grants,omitempty"`
+	SchedulingBackoffs []SchedulingBackoff `json:"setbacks,omitempty"`
 	// Former are the replaced sessions.
 	Former []string `json:"former,omitempty"`
 	// Reservations has the oldest first.
@@ -100,12 +100,12 @@ func Decode(cluster string, data []byte) (*Record, error) {
 	return r, nil
 }
 
-// shareNeedIDs gives all allotments one string for each need. Otherwise there is one for each machine and need, and after a restart these
+// shareNeedIDs gives all assignments one string for each need. Otherwise there is one for each machine and need, and after a restart these
 // would be half of the objects that the garbage collector has to visit.
 func (r *Record) shareNeedIDs() {
 	ids := map[string]string{}
 	for i := range r.Machines {
-		pods := r.Machines[i].Allotment.Pods
+		pods := r.Machines[i].Assignment.Pods
 		for id, n := range pods {
 			shared, known := ids[id]
 			if known {

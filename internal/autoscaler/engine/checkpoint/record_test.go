@@ -35,7 +35,7 @@ func TestARecordThatCannotBeReadWholeIsRefused(t *testing.T) {
 	}
 }
 
-func TestDecodedAllotmentsShareTheIDsOfNeeds(t *testing.T) {
+func TestDecodedAssignmentsShareTheIDsOfNeeds(t *testing.T) {
 	const stored = `{"id":"%s","shape":0,"state":"Active","since":"2026-01-01T00:00:00Z","allotment":{"pods":{"web":1}}}`
 	r, err := Decode("east", fmt.Appendf(nil, `{"version":1,"cluster":"east","shapes":[{"offering":"o","domain":"d"}],"machines":[`+stored+","+stored+"]}", "a", "b"))
 	if err != nil {
@@ -43,7 +43,7 @@ func TestDecodedAllotmentsShareTheIDsOfNeeds(t *testing.T) {
 	}
 	texts := map[uintptr]int{}
 	for _, m := range r.Machines {
-		for id := range m.Allotment.Pods {
+		for id := range m.Assignment.Pods {
 			texts[reflect.ValueOf(id).Pointer()]++
 		}
 	}

@@ -37,16 +37,16 @@ func FingerprintOf(m *Machine) Fingerprint {
 	var h maphash.Hash
 	h.SetSeed(seed)
 	writeTexts(&h, m.ID, string(m.State), m.ProviderID, m.NodeName, m.Message, m.Reclaim, m.Replaced, string(m.Replacement.Kind), m.Replacement.Detail, m.Group)
-	writeTexts(&h, m.Allotment.Full...)
+	writeTexts(&h, m.Assignment.Full...)
 	maphash.WriteComparable(&h, [...]int64{m.Since.UnixNano(), m.RequestedAt.UnixNano(), m.LaunchedAt.UnixNano(), m.TurnSince.UnixNano(),
 		m.OutageSince.UnixNano()})
 	maphash.WriteComparable(&h, [...]bool{m.Drained, m.Released, m.Leaving, m.Interrupted, m.Renewed, m.Adopted, m.Retried, m.Found, m.Closed,
-		m.Allotment.Leaving})
-	maphash.WriteComparable(&h, [...]int{m.Shape, int(m.Allotment.Keeps), len(m.NodeLabels)})
+		m.Assignment.Leaving})
+	maphash.WriteComparable(&h, [...]int{m.Shape, int(m.Assignment.TargetUsage), len(m.NodeLabels)})
 	for _, label := range m.NodeLabels {
 		maphash.WriteComparable(&h, label)
 	}
-	return Fingerprint{sum: h.Sum64(), pods: m.Allotment.Pods, learned: m.Learned}
+	return Fingerprint{sum: h.Sum64(), pods: m.Assignment.Pods, learned: m.Learned}
 }
 
 // writeTexts ends each text with a byte that UTF-8 does not have.

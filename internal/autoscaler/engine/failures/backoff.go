@@ -1,7 +1,7 @@
 // Package failures remembers what has gone wrong in a cluster, so that plans avoid it. It never launches or terminates a machine.
 //
 // Start reading at Backoffs, for launches that the provider refuses. UnhealthyPools and RegistrationTimeouts are for machines that do not become Ready,
-// Setbacks and UnusedLaunchBudget for nodes that get no pods, Interruptions for spot pools, and Flapping for reclaims that were in vain.
+// SchedulingBackoffs and UnusedLaunchBudget for nodes that get no pods, Interruptions for spot pools, and Flapping for reclaims that were in vain.
 // NodeHealth says whether the
 // cluster's reports prove that a Node is down.
 //

@@ -85,9 +85,9 @@ func (u *Flapping) Remember(now time.Time, verdicts []plan.Verdict) {
 // grown reports whether a need that the launch is for has more pods than before. A launch for headroom may be caused by the
 // pods of any need.
 func (u *Flapping) grown(l plan.Launch) bool {
-	headroom := u.demand.NeedOf(l.Allotment.Pods, func(n *podneeds.Need) bool { return n.Headroom > 0 }) != nil
+	headroom := u.demand.NeedOf(l.Assignment.Pods, func(n *podneeds.Need) bool { return n.Headroom > 0 }) != nil
 	for id, n := range u.demand.Needs {
-		if (headroom || l.Allotment.Pods[id] > 0) && n.Count > u.peaks[id].pods {
+		if (headroom || l.Assignment.Pods[id] > 0) && n.Count > u.peaks[id].pods {
 			return true
 		}
 	}

@@ -154,7 +154,7 @@ func (e NodeHealth) foundDead(now time.Time, m *machine.Machine) bool {
 }
 
 // Unschedulable reports whether the machine's free room is of no use. If nodes are cordoned from their start, more launches would not help:
-// setbacks deal with that. A machine that is no longer closed is about to lose its taint.
+// scheduling back-offs deal with that. A machine that is no longer closed is about to lose its taint.
 func (e NodeHealth) Unschedulable(now time.Time, m *machine.Machine) bool {
 	nodes := e.demand.Last.Nodes
 	cordoned := nodes != nil && m.State == machine.Active && nodes.Cordoned.Has(m.ID)

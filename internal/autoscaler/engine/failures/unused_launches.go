@@ -102,11 +102,11 @@ func (u *UnusedLaunchBudget) pause(now time.Time, s *series, id string, shortest
 // Launched records new machines. Those for headroom and for requests without pods have no purpose that counts.
 func (u *UnusedLaunchBudget) Launched(machines []*machine.Machine) {
 	leaving := slices.DeleteFunc(slices.Clone(u.machines.Sorted()), func(m *machine.Machine) bool {
-		return !m.AwaitsReplacement() && !m.Allotment.Leaving
+		return !m.AwaitsReplacement() && !m.Assignment.Leaving
 	})
 	for _, m := range machines {
 		l := &launch{machine: m, needs: map[string]*series{}, sources: map[string]*series{}, trial: len(m.Trial) > 0}
-		for _, id := range slices.AppendSeq(slices.Clone(m.Trial), maps.Keys(m.Allotment.Pods)) {
+		for _, id := range slices.AppendSeq(slices.Clone(m.Trial), maps.Keys(m.Assignment.Pods)) {
 			if n := u.demand.Needs[id]; n != nil && n.Pending > 0 {
 				l.needs[id] = continued(u.needs, id)
 				maputil.Put(&l.pending, id, n.Pending)
@@ -115,7 +115,7 @@ func (u *UnusedLaunchBudget) Launched(machines []*machine.Machine) {
 			}
 		}
 		for _, source := range leaving {
-			if maputil.Overlap(m.Allotment.Pods, u.demand.Last.Standing[source.ID]) {
+			if maputil.Overlap(m.Assignment.Pods, u.demand.Last.Standing[source.ID]) {
 				l.sources[source.ID] = continued(u.sources, source.ID)
 			}
 		}
@@ -228,7 +228,7 @@ func (u *UnusedLaunchBudget) examine(now time.Time, m *machine.Machine, l *launc
 	for id, pods := range l.running {
 		l.ranElsewhere = l.ranElsewhere || u.demand.Running(id) > pods
 	}
-	if m.Up() && !surveyed && settled && len(m.Allotment.Pods) > 0 {
+	if m.Up() && !surveyed && settled && len(m.Assignment.Pods) > 0 {
 		l.seenEmpty = false // its pods may come and go unseen
 	}
 	l.seenEmpty = l.seenEmpty || (m.Up() && surveyed)

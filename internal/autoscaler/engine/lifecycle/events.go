@@ -180,7 +180,7 @@ func (s *Machines) refused(now time.Time, m *machine.Machine, e provider.Event) 
 func (s *Machines) abandon(now time.Time, m *machine.Machine) {
 	m.Outdated = providerevent.GroupFailed
 	m.OutdatedAt = now
-	m.Allotment = plan.Allotment{}
+	m.Assignment = plan.Assignment{}
 	m.Replaced = machine.ReplacementReason{Kind: machine.ReplacedOutdated, Detail: m.Outdated}
 	s.Leave(now, m, capacity.RemovalReplaced, "it is replaced: "+m.ReplacedText())
 }

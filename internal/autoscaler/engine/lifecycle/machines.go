@@ -121,7 +121,7 @@ func (s *Machines) Terminate(now time.Time, m *machine.Machine, why string) {
 // fail terminates a machine that never became Ready. It remains visible for a while.
 func (s *Machines) fail(now time.Time, m *machine.Machine, why string) {
 	m.Message = why
-	m.Allotment = plan.Allotment{}
+	m.Assignment = plan.Assignment{}
 	s.flapping.ExpectLaunch()
 	s.Enter(now, m, machine.Failed, why)
 	s.Call(m)
@@ -263,10 +263,10 @@ func (s *Machines) Reprice() {
 // FollowSurvey makes the next plan start from where the pods run.
 func (s *Machines) FollowSurvey(standing map[string]map[string]int32) {
 	for _, m := range s.Sorted() {
-		if pods, surveyed := standing[m.ID]; surveyed && m.State == machine.Active && !m.Allotment.Leaving {
-			m.Allotment.Pods = maps.Clone(pods)
+		if pods, surveyed := standing[m.ID]; surveyed && m.State == machine.Active && !m.Assignment.Leaving {
+			m.Assignment.Pods = maps.Clone(pods)
 			m.Unplanned = false
-			delete(m.Allotment.Pods, "")
+			delete(m.Assignment.Pods, "")
 			s.ScheduleSave()
 		}
 	}

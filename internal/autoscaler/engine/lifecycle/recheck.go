@@ -63,11 +63,11 @@ func (s *Machines) servesUnmatched(now time.Time, m *machine.Machine) bool {
 	node := s.NodeHealth.PossibleNode(m)
 	waits := func(n *podneeds.Need) bool {
 		moves := func(from *machine.Machine) bool {
-			return (from.Leaving() || from.Allotment.Leaving || from.Due()) && s.demand.Last.Standing[from.ID][n.ID] > 0
+			return (from.Leaving() || from.Assignment.Leaving || from.Due()) && s.demand.Last.Standing[from.ID][n.ID] > 0
 		}
 		return s.demand.PendingFor(n.ID) >= s.Policy.RegistrationDeadline || slices.ContainsFunc(s.Sorted(), moves)
 	}
-	if node.Name == "" || (!node.Likely && s.demand.NeedOf(m.Allotment.Pods, waits) != nil) {
+	if node.Name == "" || (!node.Likely && s.demand.NeedOf(m.Assignment.Pods, waits) != nil) {
 		return false
 	}
 	s.noteUnmatched(m, node)
@@ -98,11 +98,11 @@ func (s *Machines) DropStalePlans(now time.Time) {
 		if !old || !m.InFlight() || m.LaunchCheck != machine.LaunchUnchecked || m.Listed {
 			continue
 		}
-		for id, pods := range m.Allotment.Pods {
+		for id, pods := range m.Assignment.Pods {
 			planned[id] += pods
 		}
-		if s.demand.NeedOf(m.Allotment.Pods, func(n *podneeds.Need) bool { return planned[n.ID] > n.Pending }) != nil {
-			m.Allotment.Pods = nil
+		if s.demand.NeedOf(m.Assignment.Pods, func(n *podneeds.Need) bool { return planned[n.ID] > n.Pending }) != nil {
+			m.Assignment.Pods = nil
 			s.ScheduleSaveAndPublish()
 		}
 	}

@@ -82,7 +82,7 @@ type Machine struct {
 	Probe bool
 	// Unproven: its Node has taken so long to start that it may have kept a startup taint. Only a pod shows that it works.
 	Unproven bool
-	// Unplanned: it was adopted, and its allotment is not taken from a survey yet.
+	// Unplanned: it was adopted, and its assignment is not taken from a survey yet.
 	Unplanned bool
 	// Offered: the last plan allows the cluster to select it for a reclaim.
 	Offered bool
@@ -110,9 +110,9 @@ type Machine struct {
 	ProviderID, NodeName string
 	// Message is why it failed or is late.
 	Message string
-	// Allotment is replaced, never modified: records and plans share its map.
-	Allotment plan.Allotment
-	planned   plannedSum
+	// Assignment is replaced, never modified: records and plans share its map.
+	Assignment plan.Assignment
+	planned    plannedSum
 	// Surveyed caches the result of Demand.PodsOn.
 	Surveyed Surveyed
 	// Retiring is its entry in the last plan; nil if it does not retire. It is never modified.
@@ -282,14 +282,14 @@ func (m *Machine) SetNodeLabels(own map[string]string) {
 
 // NeedIDs returns the needs that are planned on the machine, and those for which it is a trial, in any order.
 func (m *Machine) NeedIDs() []string {
-	return slices.AppendSeq(slices.Clone(m.Trial), maps.Keys(m.Allotment.Pods))
+	return slices.AppendSeq(slices.Clone(m.Trial), maps.Keys(m.Assignment.Pods))
 }
 
 // PlannedPods returns how many pods are planned on the machine.
 func (m *Machine) PlannedPods() int64 {
-	if !maputil.Same(m.planned.pods, m.Allotment.Pods) {
-		m.planned = plannedSum{pods: m.Allotment.Pods}
-		for _, count := range m.Allotment.Pods {
+	if !maputil.Same(m.planned.pods, m.Assignment.Pods) {
+		m.planned = plannedSum{pods: m.Assignment.Pods}
+		for _, count := range m.Assignment.Pods {
 			m.planned.sum += int64(count)
 		}
 	}
@@ -312,7 +312,7 @@ type Steadiness struct {
 	Since    time.Time
 	Pods     int64
 	Retiring bool
-	// MovedPodsSince is when a plan began to move pods to the machine (Allotment.Keeps).
+	// MovedPodsSince is when a plan began to move pods to the machine (Assignment.TargetUsage).
 	MovedPodsSince time.Time
 	// ClusterPodsAtMove is how many pods the cluster had at MovedPodsSince.
 	ClusterPodsAtMove int64

@@ -94,9 +94,9 @@ func assumedLimit(known []int32) int32 {
 
 // attached counts the volumes of the pods that run on a machine. They fit, whatever the limit says.
 func attached(in *plan.Cluster, m *plan.Machine, ofPod map[string]int64) (n int64) {
-	pods, surveyed := in.Standing[m.ID]
+	pods, surveyed := in.PodsByNode[m.ID]
 	if !surveyed && m.State != plan.MachineInFlight {
-		pods = m.Allotment.Pods
+		pods = m.Assignment.Pods
 	}
 	for id, count := range pods {
 		n += ofPod[id] * int64(count)

@@ -124,7 +124,7 @@ func (s *DeviceTemplates) offered(name string) *fleetpb.DeviceSupply {
 //   - If nodes contradict a description, their amounts count, but not their refusals (corrected).
 //   - The same holds for a template from a single node with fewer devices than its offering lists (provisional).
 //   - While pods wait for a machine, it also counts with what its offering promises. If they then stay pending, the planner records a
-//     setback. Otherwise it would launch one such machine after the other.
+//     scheduling back-off. Otherwise it would launch one such machine after the other.
 //   - So does a machine that has had taints from its start, as the next one may get them, too. A later taint counts at once.
 func (s *DeviceTemplates) supply(m *machine.Machine) *fleetpb.DeviceSupply {
 	reported := s.demand.Last.Devices
@@ -143,7 +143,7 @@ func (s *DeviceTemplates) supply(m *machine.Machine) *fleetpb.DeviceSupply {
 		return s.offered(m.Offering)
 	case own == nil && s.unreported(m):
 		return amounts.Most(nil, expected)
-	case !m.Up(), len(m.Trial) > 0, s.demand.NeedOf(m.Allotment.Pods, func(n *podneeds.Need) bool { return n.Pending > 0 }) != nil:
+	case !m.Up(), len(m.Trial) > 0, s.demand.NeedOf(m.Assignment.Pods, func(n *podneeds.Need) bool { return n.Pending > 0 }) != nil:
 		return amounts.Most(own, expected)
 	}
 	return own

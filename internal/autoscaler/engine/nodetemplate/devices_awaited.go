@@ -36,7 +36,7 @@ func (s *DeviceTemplates) Awaited(m *machine.Machine) capacity.Resources {
 	supply := s.offered(m.Offering)
 	var used []corev1.ResourceName
 	var classes []devices.Class // those that the node is expected to have
-	for id := range m.Allotment.Pods {
+	for id := range m.Assignment.Pods {
 		n := cmp.Or(s.demand.Needs[id], s.demand.Needs[learnedFor(id)], &podneeds.Need{})
 		used = append(used, usedDevices(&n.Profile, supply)...)
 		for counted := range cmp.Or(n.Profile.Devices, &podneeds.DeviceClaims{}).Counts {

@@ -56,7 +56,7 @@ func (s *DeviceTemplates) AssumeCliques(now time.Time, in *plan.Cluster) {
 		m := s.machines.ByID[next.ID]
 		if assumed[m.Pool()] != nil && (m.InFlight() || (next.Labels[labelClique] == "" && s.RequeueIfBefore(now, m.ReadyAt.Add(LabelTime)))) {
 			next.Labels = labels.Merge(next.Labels, assumed[m.Pool()])
-			if s.demand.NeedOf(m.Allotment.Pods, sharesClique) != nil { // these pods wait for the label
+			if s.demand.NeedOf(m.Assignment.Pods, sharesClique) != nil { // these pods wait for the label
 				next.Settled = false
 			}
 		}

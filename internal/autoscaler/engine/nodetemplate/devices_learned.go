@@ -67,7 +67,7 @@ func (s *DeviceTemplates) observedTemplates(now time.Time) (ofDescribed, ofOther
 }
 
 // mayPublishMore reports whether a machine with fewer devices than expected has only just become Ready. Its first device makes it so, and a driver
-// publishes its ResourceSlices one by one. The wait ends before a plan would take the machine's pending pods for a setback.
+// publishes its ResourceSlices one by one. The wait ends before a plan would take the machine's pending pods for a scheduling back-off.
 func (s *DeviceTemplates) mayPublishMore(now time.Time, w observedTemplate, expected *fleetpb.DeviceTemplate) bool {
 	fewer := w.template.GetDevices() < expected.GetDevices()
 	if expected == nil {

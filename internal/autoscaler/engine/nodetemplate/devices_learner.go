@@ -66,7 +66,7 @@ func learnedFor(id string) string {
 
 // Learns reports whether the last plan keeps a machine to learn its devices.
 func Learns(m *machine.Machine) bool {
-	for id := range m.Allotment.Pods {
+	for id := range m.Assignment.Pods {
 		if learnedFor(id) != "" {
 			return true
 		}
@@ -124,10 +124,10 @@ func (s *DeviceLearner) pricesWorthPaying(now time.Time) (prices map[string]floa
 		}
 		var needs []string
 		var used float64
-		for _, id := range slices.Sorted(maps.Keys(m.Allotment.Pods)) {
+		for _, id := range slices.Sorted(maps.Keys(m.Assignment.Pods)) {
 			if n := s.demand.Needs[id]; n != nil && n.Profile.Devices != nil && amounts[n.Profile.Devices.ID] > 0 {
 				needs = append(needs, id)
-				used += float64(m.Allotment.Pods[id]) / float64(amounts[n.Profile.Devices.ID])
+				used += float64(m.Assignment.Pods[id]) / float64(amounts[n.Profile.Devices.ID])
 			}
 		}
 		if len(needs) == 0 || used > smallShare || s.RequeueIfBefore(now, m.Since.Add(driverTime)) {
@@ -265,7 +265,7 @@ func (s *DeviceLearner) giveUp(now time.Time) {
 // driverWait returns how long a machine waits for drivers; 0 unless it learns devices for claims that have no answer yet.
 func (s *DeviceLearner) driverWait(m *machine.Machine) (wait time.Duration) {
 	amounts := s.templates.offered(m.Offering).GetAmounts()
-	for id := range m.Allotment.Pods {
+	for id := range m.Assignment.Pods {
 		n := s.demand.Needs[learnedFor(id)]
 		if n == nil || n.Profile.Devices == nil {
 			continue

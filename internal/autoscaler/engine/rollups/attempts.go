@@ -68,7 +68,7 @@ func (d *Demand) awaitsAttempt(now time.Time, m *machine.Machine, since time.Tim
 		return false
 	}
 	running, _ := d.PodsOn(m)
-	for need, planned := range m.Allotment.Pods {
+	for need, planned := range m.Assignment.Pods {
 		if planned > running[need] && awaits(need) {
 			return true
 		}

@@ -184,7 +184,7 @@ func (d *Demand) HasPods(m *machine.Machine) bool {
 	if pods, surveyed := d.PodsOn(m); surveyed {
 		return len(pods) > 0
 	}
-	return m.Allotment.Leaving || len(m.Allotment.Pods) > 0
+	return m.Assignment.Leaving || len(m.Assignment.Pods) > 0
 }
 
 // Unprotected reports whether the survey shows that no pod forbids to replace a machine.
@@ -316,7 +316,7 @@ func (d *Demand) NeedOf(pods map[string]int32, matches func(*podneeds.Need) bool
 // Priority returns the highest priority of the pods that run on a machine or are planned there, as it counts in the fleet.
 func (d *Demand) Priority(m *machine.Machine) int32 {
 	highest := machine.PriorityNoPods
-	for _, pods := range []map[string]int32{m.Allotment.Pods, d.Last.Standing[m.ID]} {
+	for _, pods := range []map[string]int32{m.Assignment.Pods, d.Last.Standing[m.ID]} {
 		for id, count := range pods {
 			if n := d.Needs[id]; n != nil && count > 0 {
 				highest = max(highest, n.Profile.Priority)

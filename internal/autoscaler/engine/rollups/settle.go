@@ -21,7 +21,7 @@ const (
 // SettleTime returns how long the scheduler has to bind the first pods to a new machine. No terminating pod holds its room, so that
 // may be less than Policy.SettleTime. A gang gets all of it: kube-scheduler retries one after its back-off, and not for a new node.
 func (d *Demand) SettleTime(m *machine.Machine) time.Duration {
-	for id := range m.Allotment.Pods {
+	for id := range m.Assignment.Pods {
 		if n := d.Needs[id]; n != nil && IsGang(n) {
 			return d.Policy.SettleTime
 		}
@@ -32,8 +32,8 @@ func (d *Demand) SettleTime(m *machine.Machine) time.Duration {
 // Settling returns Settled and Reused of plan.Machine for an Active machine.
 func (d *Demand) Settling(now time.Time, m *machine.Machine) (settled, reused bool) {
 	since := timeutil.Latest(m.Since, m.GrownAt)
-	for need := range maputil.CommonKeys(m.Allotment.Pods, d.pendingSince) {
-		if m.Allotment.Pods[need] > d.Last.Standing[m.ID][need] {
+	for need := range maputil.CommonKeys(m.Assignment.Pods, d.pendingSince) {
+		if m.Assignment.Pods[need] > d.Last.Standing[m.ID][need] {
 			since = timeutil.Latest(since, d.pendingSince[need])
 		}
 	}
@@ -60,7 +60,7 @@ func (d *Demand) Settling(now time.Time, m *machine.Machine) (settled, reused bo
 
 // awaits reports whether the machine is a trial, or has had places for pods that are pending.
 func (d *Demand) awaits(m *machine.Machine) bool {
-	return len(m.Trial)+len(m.Allotment.Full) > 0 || maputil.Overlap(m.Allotment.Pods, d.pendingSince)
+	return len(m.Trial)+len(m.Assignment.Full) > 0 || maputil.Overlap(m.Assignment.Pods, d.pendingSince)
 }
 
 // Allot notes that a machine gets other planned pods. More pods start its settle time again, unless an earlier place is still
@@ -70,7 +70,7 @@ func (d *Demand) Allot(now time.Time, m *machine.Machine, next map[string]int32)
 	grown := false
 	unused := false
 	for need, pods := range next {
-		last := m.Allotment.Pods[need]
+		last := m.Assignment.Pods[need]
 		grown = grown || pods > max(last, running[need])
 		unused = unused || (known && !d.pendingSince[need].IsZero() && running[need] < min(last, pods) && running[need] <= m.GrownFrom[need])
 	}

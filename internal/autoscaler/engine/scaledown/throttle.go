@@ -51,22 +51,22 @@ type SearchThrottle struct {
 type round struct {
 	// begun: it has taken a step. changed: the cluster has changed since. merged: a step has searched for merges.
 	begun, changed, merged bool
-	// savingLasts is the least Machine.SavingLasts at its beginning.
+	// savingLasts is the least Machine.SavingsHorizon at its beginning.
 	savingLasts time.Duration
 }
 
 // NewSearchThrottle returns the pace of a cluster that shares a schedule with others.
 func NewSearchThrottle(schedule *Schedule) SearchThrottle { return SearchThrottle{schedule: schedule} }
 
-// Begin takes the input of a plan, and returns its Review.MaxLoads. A cluster that takes several steps is large in any case.
+// Begin takes the input of a plan, and returns its SearchOptions.BatchSize. A cluster that takes several steps is large in any case.
 func (p *SearchThrottle) Begin(in *plan.Cluster, large bool) (maxLoads int) {
 	p.loads = 0
 	p.settledLoads = 0
 	for i := range in.Machines {
 		m := &in.Machines[i]
-		p.loads += len(m.Allotment.Pods)
+		p.loads += len(m.Assignment.Pods)
 		if m.Settled {
-			p.settledLoads += len(m.Allotment.Pods)
+			p.settledLoads += len(m.Assignment.Pods)
 		}
 	}
 	p.large = large || p.loads > FewestLoads
@@ -127,7 +127,7 @@ func shortestSaving(machines []plan.Machine) time.Duration {
 	shortest := LongestSaving
 	for i := range machines {
 		if m := &machines[i]; m.State == plan.MachineActive {
-			shortest = min(shortest, m.SavingLasts)
+			shortest = min(shortest, m.SavingsHorizon)
 		}
 	}
 	return shortest
@@ -135,26 +135,26 @@ func shortestSaving(machines []plan.Machine) time.Duration {
 
 // Record takes the result of a plan. It reports whether a further step should follow, even if nothing else causes a plan.
 func (p *SearchThrottle) Record(now time.Time, in *plan.Cluster, result *plan.Plan) (further bool) {
-	if in.Review.Skip {
+	if in.Search.Skip {
 		return false
 	}
 	p.NotDue()
-	if !result.Reviewed {
+	if !result.Searched {
 		return false
 	}
 	p.pause = 0
-	if p.large && !result.Wasteful {
+	if p.large && !result.FoundSavings {
 		p.pause = time.Duration(p.settledLoads) * pausePerLoad
 	}
 	p.round.begun = true
-	p.round.merged = p.round.merged || in.Review.Merge
+	p.round.merged = p.round.merged || in.Search.Merge
 	if result.SearchContinues {
-		return !result.Wasteful || in.Consolidate // or else the search waits until the pods may move
+		return !result.FoundSavings || in.Consolidate // or else the search waits until the pods may move
 	}
 	ended := p.round
 	p.round = round{}
 	p.restsUntil = time.Time{}
-	if p.large && ended.merged && !ended.changed && !result.Wasteful {
+	if p.large && ended.merged && !ended.changed && !result.FoundSavings {
 		p.restsUntil = now.Add(ended.rest())
 	}
 	return p.large && ended.changed

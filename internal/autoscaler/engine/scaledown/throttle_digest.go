@@ -49,10 +49,10 @@ func digestOf(in *plan.Cluster, offerings []capacity.Offering) uint64 {
 	for _, l := range in.Limits {
 		add(&d, "limit", amount[float64]{of: l.Text, n: l.Left})
 	}
-	for _, b := range in.Setbacks {
+	for _, b := range in.SchedulingBackoffs {
 		add(&d, "setback", b)
 	}
-	for name, price := range map[string]*float64{"eviction": in.Review.EvictionPrice, "node": in.NodeCost} {
+	for name, price := range map[string]*float64{"eviction": in.Search.EvictionPrice, "node": in.NodeCost} {
 		if price != nil {
 			add(&d, "policy", amount[float64]{of: name, n: *price})
 		}
@@ -62,7 +62,7 @@ func digestOf(in *plan.Cluster, offerings []capacity.Offering) uint64 {
 
 func (d *digest) addMachine(in *plan.Cluster, m *plan.Machine) {
 	var running uint64
-	for need, n := range in.Standing[m.ID] {
+	for need, n := range in.PodsByNode[m.ID] {
 		running += maphash.String(seed, need) * uint64(n)
 	}
 	for service := range in.Replicas[m.ID] {
@@ -77,7 +77,7 @@ func (d *digest) addMachine(in *plan.Cluster, m *plan.Machine) {
 	for _, t := range m.Taints {
 		add(d, "taint", [4]string{m.ID, t.Key, t.Value, string(t.Effect)})
 	}
-	add(d, "figures", amount[[3]float64]{of: m.ID, n: [3]float64{m.Cost, float64(m.Allotment.Keeps), in.EvictionWeights[m.ID]}})
+	add(d, "figures", amount[[3]float64]{of: m.ID, n: [3]float64{m.Cost, float64(m.Assignment.TargetUsage), in.EvictionWeights[m.ID]}})
 }
 
 func (d *digest) addResources(kind, of string, resources capacity.Resources) {

@@ -96,7 +96,7 @@ func countPlaces(machines []plan.Machine) (all, unsettled map[string]int32) {
 	all = map[string]int32{}
 	unsettled = map[string]int32{}
 	for i := range machines {
-		for id, n := range machines[i].Allotment.Pods {
+		for id, n := range machines[i].Assignment.Pods {
 			all[id] += n
 			if !machines[i].Settled {
 				unsettled[id] += n

@@ -1,0 +1,58 @@
+package plan
+
+import (
+	"slices"
+	"time"
+
+	"github.com/drover-sh/drover/internal/plan/model"
+)
+
+// Competitor is a cluster that waits for machines of a pool. Fleet leaves its share of the pool unused, for a later plan of that cluster.
+type Competitor struct {
+	// ID, Weight, Guaranteed and ShortSince are those of its Cluster.
+	ID         string
+	Weight     float64
+	Guaranteed int32
+	ShortSince time.Time
+	// Want is from its last plan, and Has is how many machines it has in that pool.
+	Shortfall
+	Has int32
+	// HoldsForGang is true if its share is left unused even if it is planned in the same call, and cannot use the share yet. So its gang gets the
+	// machines that become free one by one.
+	HoldsForGang bool
+}
+
+// competitorsOf returns the competitors by pool. It leaves out a cluster that is planned in this call, because its plan shows what it needs now.
+// plans have to be made with the whole stock.
+func competitorsOf(clusters []*Cluster, plans []Plan) map[model.PoolName][]Competitor {
+	competitors := map[model.PoolName][]Competitor{}
+	planned := map[string]*Plan{}
+	if len(clusters) == 0 {
+		return competitors
+	}
+	for i, c := range clusters {
+		planned[c.ID] = &plans[i]
+	}
+	last := clusters[len(clusters)-1]
+	for _, r := range last.Competitors {
+		if p := planned[r.ID]; p == nil || (r.HoldsForGang && p.stillWaits(r.Shortfall, last)) {
+			competitors[r.at()] = append(competitors[r.at()], r)
+		}
+	}
+	return competitors
+}
+
+// stillWaits reports whether a gang still waits for the pool of an earlier shortfall, and the plan launches none of that pool's machines.
+func (p *Plan) stillWaits(earlier Shortfall, c *Cluster) bool {
+	gangWaits := func(s Shortfall) bool {
+		return c.stockOf(s.at()) == earlier.at() && s.Priority == earlier.Priority && s.AtOnce > 1
+	}
+	usesPool := func(l Launch) bool { return c.stockOf(l.at()) == earlier.at() }
+	return slices.ContainsFunc(p.Shortfalls, gangWaits) && !slices.ContainsFunc(p.Launches, usesPool)
+}
+
+// shareRequest returns what the competitor asks for. got is how many machines it has already got for higher priorities.
+func (r *Competitor) shareRequest(got int32) ShareRequest {
+	return ShareRequest{Cluster: &Participant{ID: r.ID, Weight: r.Weight, Guaranteed: r.Guaranteed, ShortSince: r.ShortSince}, Has: r.Has + got,
+		Wanted: r.Machines}
+}
