@@ -6,8 +6,9 @@ import (
 	"maps"
 	"slices"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/internal/base/maputil"
 	"github.com/drover-sh/drover/internal/capacity/eviction"
 )
 
@@ -28,14 +29,26 @@ const listedMachines = 4
 type listings struct {
 	// machines has the machines for which each service is listed. It lacks the services that have changed since the last survey.
 	machines map[eviction.Workload][]string
-	// byMachine shares its values with earlier surveys, so they are replaced and never modified.
+	// byMachine shares its values with earlier surveys. copied has the machines whose values are newer than the last survey, and may be modified.
 	byMachine map[string]Replicas
+	copied    sets.Set[string]
 	// epoch is Rollup.surveyEpoch at the last survey.
 	epoch uint64
 }
 
 func newListings() listings {
-	return listings{machines: map[eviction.Workload][]string{}, byMachine: map[string]Replicas{}}
+	return listings{machines: map[eviction.Workload][]string{}, byMachine: map[string]Replicas{}, copied: sets.New[string]()}
+}
+
+// edit returns the replicas of a machine in a map that no survey has.
+func (l *listings) edit(machine string) Replicas {
+	if !l.copied.Has(machine) || l.byMachine[machine] == nil {
+		own := Replicas{}
+		maps.Copy(own, l.byMachine[machine])
+		l.byMachine[machine] = own
+		l.copied.Insert(machine)
+	}
+	return l.byMachine[machine]
 }
 
 // replicas returns Survey.Replicas.
@@ -50,6 +63,7 @@ func (r *Rollup) replicas() map[string]Replicas {
 			l.add(workload, listReplicas(pods))
 		}
 	}
+	clear(l.copied)
 	if len(l.byMachine) == 0 {
 		return nil
 	}
@@ -65,9 +79,7 @@ func (l *listings) add(service eviction.Workload, listed []*pod) {
 	id := serviceIDOf(service)
 	for _, p := range listed {
 		machine := p.node.labels[fleetv1alpha1.LabelMachine]
-		replicas := maps.Clone(l.byMachine[machine])
-		maputil.Put(&replicas, id, p.countedIn().id)
-		l.byMachine[machine] = replicas
+		l.edit(machine)[id] = p.countedIn().id
 		l.machines[service] = append(l.machines[service], machine)
 	}
 }
@@ -75,9 +87,8 @@ func (l *listings) add(service eviction.Workload, listed []*pod) {
 // forget is for a change of a service's pods, or of one of their nodes.
 func (l *listings) forget(service eviction.Workload) {
 	for _, machine := range l.machines[service] {
-		replicas := maps.Clone(l.byMachine[machine])
+		replicas := l.edit(machine)
 		delete(replicas, serviceIDOf(service))
-		l.byMachine[machine] = replicas
 		if len(replicas) == 0 {
 			delete(l.byMachine, machine)
 		}

@@ -123,9 +123,10 @@ func (c *Cluster) record() []byte {
 	since := time.Now().Add(-24 * time.Hour).Truncate(time.Second)
 	for _, n := range c.nodes {
 		id := files.MachineID(anyCluster, n.name)
-		delete(survey[n.name], "") // the pods that must not move are also counted in their rows
+		pods := maps.Clone(survey[n.name])
+		delete(pods, "") // the pods that must not move are also counted in their rows
 		machines = append(machines, object{"id": id, "nodeName": id, "shape": slices.Index(zones, n.zone), "state": "Active", "since": since,
-			"requestedAt": since, "launchedAt": since, "allotment": object{"pods": survey[n.name]}})
+			"requestedAt": since, "launchedAt": since, "allotment": object{"pods": pods}})
 	}
 	data, err := json.Marshal(object{"version": 1, "cluster": anyCluster, "shapes": shapes, "machines": machines})
 	must(err)
