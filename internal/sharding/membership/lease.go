@@ -28,6 +28,8 @@ type leaseKeeper struct {
 	lease *coordinationv1.Lease // as last written by this session; nil before
 	// idleSince is the time since which the member's slice is empty.
 	idleSince sharding.Instant
+	// awaitedHolder is the last other session for whose Lease the member has waited.
+	awaitedHolder string
 }
 
 func (k *leaseKeeper) run(ctx context.Context) {
@@ -87,6 +89,7 @@ func (k *leaseKeeper) acquire(ctx context.Context) {
 			Duration: time.Duration(ptr.Deref(lease.Spec.LeaseDurationSeconds, 0)) * time.Second,
 		}, Now())
 		if !k.watch.MayAcquire(name, "", k.ours(holder), Now()) {
+			k.logWaitFor(holder)
 			return
 		}
 	}
@@ -106,6 +109,14 @@ func (k *leaseKeeper) acquire(ctx context.Context) {
 	}
 	k.lease = lease
 	k.renewed(session, sentAt)
+}
+
+// logWaitFor logs once for each holder why the member does not join.
+func (k *leaseKeeper) logWaitFor(holder string) {
+	if holder != k.awaitedHolder {
+		k.awaitedHolder = holder
+		k.Log.Info("waiting for the member's Lease, which another process holds", "lease", k.key().Name, "holder", holder)
+	}
 }
 
 // ours reports whether a session belongs to this process, or to an earlier one in the same container.
