@@ -79,7 +79,7 @@ func (m *mover) vacate(from *model.Node, launch bool, guards ...model.Guard) (mo
 	if !m.Spend(len(from.PodCounts)) {
 		return move{}, false
 	}
-	if !launch && from.HasNeed(func(need *model.Need) bool { return !m.hasResourcesFor(need, from) }) {
+	if !launch && !m.mayFitOnOthers(from) {
 		from.SortPodCountsAsAfterFailedMove()
 		return move{}, false
 	}
@@ -94,6 +94,40 @@ func (m *mover) vacate(from *model.Node, launch bool, guards ...model.Guard) (mo
 		Pack:    func() bool { return m.moveAll(from, counts, launch) },
 		Guards:  append(always, guards...),
 	})
+}
+
+// mayFitOnOthers is a quick test of the resources. If it fails, the pods of the machine cannot move without a launch.
+func (m *mover) mayFitOnOthers(from *model.Node) bool {
+	fitsNowhere := func(need *model.Need) bool { return !m.hasResourcesFor(need, from) }
+	return len(from.PodCounts) == 0 || (!from.HasNeed(fitsNowhere) && m.hasResourcesInTotal(from))
+}
+
+// hasResourcesInTotal reports whether the other nodes together have as much of each resource free as the pods of a machine request. It skips the
+// nodes that are too full for any of these pods.
+func (m *mover) hasResourcesInTotal(from *model.Node) bool {
+	lacking := make(model.Vector, len(from.Free))
+	smallest := slices.Clone(from.PodCounts[0].Need.Request)
+	for _, count := range from.PodCounts {
+		model.Take(lacking, count.Need, -count.Pods)
+		for i, amount := range count.Need.Request {
+			smallest[i] = min(smallest[i], amount)
+		}
+	}
+	coversTheRest := func(node *model.Node) bool {
+		if node == from || node.Reclaiming() {
+			return false
+		}
+		for i, free := range node.Free {
+			lacking[i] -= max(0, min(free, lacking[i]))
+		}
+		return slices.Max(lacking) <= 0
+	}
+	for i := m.free.Next(0, smallest); i < len(m.destinations); i = m.free.Next(i+1, smallest) {
+		if coversTheRest(m.destinations[i].Node) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(m.Static, coversTheRest)
 }
 
 // hasResourcesFor reports whether any node other than from has the resources for a pod of the need. In a full cluster, this test ends most moves

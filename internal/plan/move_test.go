@@ -46,6 +46,24 @@ func TestRoomThatEarlierMovesHaveTakenDoesNotCount(t *testing.T) {
 	}
 }
 
+func TestAMoveIsTriedOnlyIfTheFreeRoomIsEnoughInTotal(t *testing.T) {
+	for name, c := range map[string]struct {
+		further []int32
+		want    bool
+	}{
+		"6 cores, and 4 are free":         {further: []int32{1, 0}},
+		"6 cores, and 4 and 2 are free":   {further: []int32{1, 0, 1}, want: true},
+		"6 cores, and 4 and 0 are free":   {further: []int32{1, 0, 2}},
+		"4 cores, and exactly 4 are free": {further: []int32{0, 0}, want: true},
+	} {
+		m := moverOf(c.further...)
+		tried := m.mayFitOnOthers(m.Nodes[0])
+		if moved := vacates(m, m.Nodes[0], false); tried != c.want || (moved && !tried) {
+			t.Errorf("%s: tried is %t and moved is %t, want tried to be %t", name, tried, moved, c.want)
+		}
+	}
+}
+
 func TestASkippedMoveLeavesTheSameOrderOfPodCountsAsAFailedOne(t *testing.T) {
 	m := moverOf(1, 1)
 	skipped := m.Nodes[0]

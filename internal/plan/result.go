@@ -68,7 +68,7 @@ func (p *placer) assignmentOf(node *model.Node) Assignment {
 	return Assignment{Pods: p.plannedPods(node), Full: idsOf(node.FullFor), TargetUsage: node.TargetUsage, Leaving: node.Leaving && node.Active()}
 }
 
-// plannedPods returns the node's pods by need, including those of unchanged needs. To save memory in a large cluster, it returns the map of the last
+// plannedPods returns the node's pods by need, including those of unchanged needs. To save time and memory, it returns the map of the last
 // plan or of the running pods if that map is equal.
 func (p *placer) plannedPods(node *model.Node) map[string]int32 {
 	if node.Pods == 0 {
@@ -77,7 +77,7 @@ func (p *placer) plannedPods(node *model.Node) map[string]int32 {
 	if p.in.Memory.last != nil && !node.IsNew() && hasPodCounts(node.Machine.Planned, node.PodCounts) {
 		return p.machineOf(node).Assignment.Pods
 	}
-	if p.in.usesMemory() && !node.IsNew() && node.Unchanged.Pods == 0 && hasPodCounts(node.Machine.Running, node.PodCounts) {
+	if p.in.Search != nil && !node.IsNew() && node.Unchanged.Pods == 0 && hasPodCounts(node.Machine.Running, node.PodCounts) {
 		return node.Machine.Running
 	}
 	pods := make(map[string]int32, len(node.PodCounts))

@@ -71,7 +71,7 @@ func (m *mover) launchForReplicas(from *model.Node, added []*model.Node) bool {
 // needsOfRetiringServices returns the IDs of the needs of services that would have fewer than two nodes without the retiring machines. It ignores
 // machines that are leaving, because a consolidation has already found places for their replicas.
 func needsOfRetiringServices(p *model.Placement, retiring *retiringMachines) map[string]bool {
-	staying := map[podneeds.ServiceID]int{}
+	staying := make(map[podneeds.ServiceID]int, len(p.Needs))
 	for _, node := range p.Nodes {
 		if !node.Active() || node.Leaving || retiring.includes(node) {
 			continue

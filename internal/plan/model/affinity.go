@@ -108,6 +108,15 @@ func (need *Need) MovesOnlyTogether() bool {
 // with room for all pods. That choice is over once a pod of the set runs, or the group's first node has got no pod. From then on, the pods may run in
 // any domain that has one of them, and the scheduler places the first.
 func dissolveGroups(needs map[string]*Need, tried func(need string) bool) {
+	var grouped []*Need
+	for _, need := range needs {
+		if hasSelfAffinity(&need.Profile) {
+			grouped = append(grouped, need)
+		}
+	}
+	if len(grouped) == 0 {
+		return
+	}
 	running := map[string]bool{}
 	begun := func(need *Need) bool {
 		return running[need.Profile.Joins[0].Set] || len(need.Others[need.Profile.Joins[0]]) > 0 || tried(need.ID)
@@ -117,8 +126,8 @@ func dissolveGroups(needs map[string]*Need, tried func(need string) bool) {
 			running[m.Set] = running[m.Set] || (m.Pods > m.Pending && need.Headroom == 0)
 		}
 	}
-	for _, need := range needs {
-		if p := &need.Profile; hasSelfAffinity(p) && begun(need) {
+	for _, need := range grouped {
+		if p := &need.Profile; begun(need) {
 			p.Group = nil
 			p.Requirements = slices.DeleteFunc(slices.Clone(p.Requirements), func(r capacity.Requirement) bool { return r.Operator == capacity.OperatorSame })
 		}

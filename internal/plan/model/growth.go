@@ -57,11 +57,21 @@ func isOrdinary(n *podneeds.Need) bool {
 	return true
 }
 
+// isOrdinary is a faster test for a request that has only resources of the space.
+func (s *ResourceSpace) isOrdinary(request Vector) bool {
+	for i, amount := range request {
+		if amount > 0 && !slices.Contains(ordinaryResources, s.Names[i]) {
+			return false
+		}
+	}
+	return true
+}
+
 var ordinaryResources = []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory, corev1.ResourceEphemeralStorage, corev1.ResourcePods}
 
 // growthOn returns the expected pods for a node. A node with accelerators in use gets none, because ordinary pods would keep it running afterwards.
 func (p *Problem) growthOn(node *Node) expectedGrowth {
-	if len(p.Growth) == 0 || node.Pool == nil || node.Prepaid || node.HasNeed(func(need *Need) bool { return !isOrdinary(&need.Need) }) {
+	if len(p.Growth) == 0 || node.Pool == nil || node.Prepaid || node.HasNeed(func(need *Need) bool { return !need.ordinary }) {
 		return expectedGrowth{}
 	}
 	nodes := classInTier{Class: node.Pool.Shape.Class, tier: node.Pool.MachineTier}

@@ -25,6 +25,7 @@ type Need struct {
 	Unoffered        corev1.ResourceName // a requested resource that no node has
 	RequestedIndexes []int               // the indexes of the requested resources
 	Size             float64
+	ordinary         bool // the result of isOrdinary
 	Rules
 	// SoftSpreadKeys are the topology keys of the soft spread constraints, except the host name. They include the zone if there is any such constraint.
 	SoftSpreadKeys []string
@@ -55,6 +56,7 @@ func newNeed(n *podneeds.Need, space *ResourceSpace, largest Vector) *Need {
 		}
 	}
 	need.Size = size(need.Request, largest)
+	need.ordinary = (need.Unoffered == "" && space.isOrdinary(need.Request)) || isOrdinary(n)
 	for _, s := range n.Profile.Spread {
 		for _, key := range []string{s.TopologyKey, corev1.LabelTopologyZone} {
 			if s.WhenUnsatisfiable == corev1.ScheduleAnyway && key != HostnameKey && !slices.Contains(need.SoftSpreadKeys, key) {
@@ -104,6 +106,8 @@ type Unit struct {
 	MinCount   int32
 	Priority   int32
 	size       float64
+	// byID is the lowest Need.byID of its needs.
+	byID int
 }
 
 // newUnits returns a unit for each group, and for each need without one. They are sorted by priority, then gangs first, as
@@ -118,7 +122,7 @@ func newUnits(needs map[string]*Need) (units []*Unit) {
 			need.Unit = groups[g.Name]
 		}
 		if need.Unit == nil {
-			need.Unit = &Unit{Priority: need.Profile.Priority}
+			need.Unit = &Unit{Priority: need.Profile.Priority, byID: i}
 			units = append(units, need.Unit)
 		}
 		if g != nil {
@@ -129,8 +133,8 @@ func newUnits(needs map[string]*Need) (units []*Unit) {
 	for _, unit := range units {
 		slices.SortStableFunc(unit.Needs, func(a, b *Need) int { return cmp.Compare(b.Size, a.Size) })
 	}
-	slices.SortStableFunc(units, func(a, b *Unit) int {
-		return cmp.Or(cmp.Compare(b.Priority, a.Priority), mathutil.TrueFirst(a.IsGang(), b.IsGang()), cmp.Compare(b.size, a.size))
+	slices.SortFunc(units, func(a, b *Unit) int { // a stable sort would take twice as long
+		return cmp.Or(cmp.Compare(b.Priority, a.Priority), mathutil.TrueFirst(a.IsGang(), b.IsGang()), cmp.Compare(b.size, a.size), a.byID-b.byID)
 	})
 	return units
 }

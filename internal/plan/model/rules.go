@@ -131,12 +131,16 @@ type setName struct {
 
 // setRules sets the rules of all needs.
 func setRules(needs []*Need) {
+	memberships := 0
+	for _, need := range needs {
+		memberships += len(need.Sets)
+	}
 	b := ruleResolver{
-		related:   map[setName][]*Need{},
-		avoidedBy: map[string][]string{},
+		related:   make(map[setName][]*Need, 2*memberships), // most sets have all pods of a need, and so also some
+		avoidedBy: make(map[string][]string, memberships),
 		foreign:   map[podneeds.PodTerm]bool{},
-		sets:      map[setName]*PodSet{},
-		terms:     map[Term]bool{},
+		sets:      make(map[setName]*PodSet, memberships),
+		terms:     make(map[Term]bool, memberships),
 	}
 	selectedBy := make([][]podneeds.Membership, len(needs))
 	for i, need := range needs {
