@@ -13,7 +13,7 @@ func newGiveBack() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "give-back",
 		Short: "Gives all NodePools back to Karpenter, with their nodes",
-		Long: `Labels each NodePool that was taken over with fleet.lucy.sh/managed=false, and removes Drover's marks from it, its NodeClaims and
+		Long: `Labels each NodePool that was taken over with fleet.lucy.sh/managed=false, and removes Drover's labels and annotations from it, its NodeClaims and
 its Nodes. No pod is evicted. It works whether the autoscaler runs or not. helm uninstall does the same.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

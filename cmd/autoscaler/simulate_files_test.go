@@ -30,7 +30,7 @@ func TestAFolderStandsForItsYAMLAndJSONFiles(t *testing.T) {
 		"old/db.yaml": controller("Deployment", "db", "", small),
 	})
 	_, remarks := simulated(t, "", "-f", dir, "-o", "scenario")
-	checkContains(t, remarks, "Workloads: 2 Deployment, 1 Pod.", "are not read: old.")
+	checkContains(t, remarks, "Workloads: 2 Deployments, 1 Pod.", "are not read: old.")
 	_, problem := simulated(t, "", "-f", writeFiles(t, map[string]string{"README.md": "notes"}))
 	checkContains(t, problem, "has no file that ends with .json, .yaml, .yml")
 }
@@ -56,6 +56,17 @@ func TestEachDocumentOfAPriceListIsReadOrNamed(t *testing.T) {
 		out, remarks := simulated(t, app, "--prices", filepath.Join(dir, "prices.yaml"))
 		checkContains(t, out+remarks, want)
 	}
+}
+
+func TestTheTitleOfAPriceListEndsWithOneFullStop(t *testing.T) {
+	const prices = `# Our prices.
+apiVersion: config.drover.sh/v1alpha1
+kind: OfferingList
+offerings: [{name: cpu, allocatable: {cpu: "16", memory: 64Gi}, cost: 0.7, domains: [{name: a, stock: 10}]}]
+`
+	dir := writeFiles(t, map[string]string{"prices.yaml": prices})
+	_, remarks := simulated(t, controller("Deployment", "web", "", small), "--prices", filepath.Join(dir, "prices.yaml"))
+	checkContains(t, remarks, "Prices: Our prices.\n")
 }
 
 func TestTheReasonOfAGPUPodWithoutATolerationNamesTheTaint(t *testing.T) {

@@ -159,5 +159,8 @@ func TestAnInvalidTaintOfANodePoolIsRefusedWithoutTheValidation(t *testing.T) {
 	} {
 		_, problem := simulated(t, sixCores("")+nodePool("base", "m5.xlarge", "taints: ["+taint+"]", ""), "--validate=ignore")
 		checkContains(t, problem, "error: ", want)
+		if strings.Count(problem, "NodePool base") != 1 {
+			t.Errorf("the error does not name the NodePool exactly once: %s", problem)
+		}
 	}
 }

@@ -42,11 +42,11 @@ Nodes by offering:
 Nodes by zone:
   1  a
 
-CLUSTER  NODES  COST/H  BOUND/H  PEAK  LAUNCHES  TOTAL COST  P50 TO BOUND  MAX
-main     1      0.38    0.29     1     1         0.76        60s           60s
+CLUSTER  NODES  COST/H  LOWEST/H  PEAK  LAUNCHES  TOTAL COST  P50 TO BOUND  MAX
+main     1      0.38    0.29      1     1         0.76        60s           60s
 
-CLUSTER  TOTAL BOUND  POD DAYS
-main     0.58         0.50
+CLUSTER  TOTAL LOWEST  POD DAYS
+main     0.58          0.50
 
 Workloads: 1 Deployment.
 `

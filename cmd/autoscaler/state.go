@@ -37,7 +37,7 @@ kubectl exec, without -t. See docs/operations.md#backups.`,
 		}),
 	}, newRestore(&flags), newForget(&flags), newMoveFromClaim(&flags), newWait(&flags), &cobra.Command{
 		Use:   "remove-damaged",
-		Short: "Deletes the records and roll-ups that this release cannot read",
+		Short: "Deletes the records and demand reports that this release cannot read",
 		Args:  cobra.NoArgs,
 		RunE: flags.run("removed", func(cmd *cobra.Command, state *store.Maintenance) ([]string, error) {
 			return state.RemoveDamaged(cmd.Context(), flags.clusters...)

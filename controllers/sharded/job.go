@@ -184,7 +184,7 @@ func (j *job) abandon() error {
 		j.abandoned = true
 		j.kind.store.recentlyDeleted.Delete(j.key)
 	})
-	return fmt.Errorf("the object is in another Virtual Node: %w", ErrNotOwned)
+	return fmt.Errorf("the object is in another shard: %w", ErrNotOwned)
 }
 
 // requeueIfUnlabelled requeues the job's request if it has read or written an object that has no Virtual Node yet. No member owns

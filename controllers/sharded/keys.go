@@ -122,7 +122,7 @@ func (k *keyedReconciler) watchOwnership(ctx context.Context, q requestQueue) {
 
 		gained, _ := subtractByEpoch(servedNow, servedAtLastEnqueue)
 		if err := k.enqueueRequestsIn(ctx, q, gained); err != nil {
-			k.caches.Log.Error(err, "requests of new Virtual Nodes not listed: trying again")
+			k.caches.Log.Error(err, "requests of new shards not listed: trying again")
 			retryDelay = membership.Longer(retryDelay)
 			if !membership.Sleep(ctx, retryDelay) {
 				return

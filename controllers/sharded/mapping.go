@@ -81,7 +81,7 @@ func (m labelMapping) queryFor(vns sharding.Set) (query, error) {
 	selector, _ := m.buckets.Selector(vns)
 	requirement, err := labels.NewRequirement(selector.Label, selection.In, selector.Values)
 	if err != nil {
-		return query{}, fmt.Errorf("selector for Virtual Nodes %s: %w", vns, err)
+		return query{}, fmt.Errorf("selector for shards %s: %w", vns, err)
 	}
 	return query{labelSelector: labels.NewSelector().Add(*requirement)}, nil
 }
@@ -114,7 +114,7 @@ func (m hashMapping) usesUID() bool { return m.ranges.Key == sharding.ShardByUID
 
 func (m hashMapping) queryFor(vns sharding.Set) (query, error) {
 	if vns.Empty() {
-		return query{}, errors.New("shard selector for no Virtual Nodes")
+		return query{}, errors.New("selector for an empty set of shards")
 	}
 	selector, selectedVNs := m.ranges.Selector(vns)
 	return query{shardSelector: selector, shardVNs: selectedVNs}, nil

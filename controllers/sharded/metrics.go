@@ -14,7 +14,7 @@ var (
 		"lists outside of a reconcile, and checks for transfers.", "reason")
 	lists      = newCounterVec("lists_total", "Lists that were started for a handoff or after a watch was lost.", "resource")
 	unfiltered = newGaugeVec("unfiltered", "1 while the API server sends what was not selected; of groups with selector ShardRange.")
-	watched    = newGaugeVec("watched_virtual_nodes", "Virtual Nodes that the member's watches select. Others than its own are dropped.")
+	watched    = newGaugeVec("watched_virtual_nodes", "Shards that the member's watches select. Others than its own are dropped.")
 )
 
 func newGaugeVec(name, help string) *prometheus.GaugeVec {

@@ -46,9 +46,9 @@ const (
 
 var (
 	// errInTransit is returned for a reconcile or a write of an object whose transfer has been requested.
-	errInTransit = fmt.Errorf("the object is being transferred to another Virtual Node: %w", ErrNotOwned)
+	errInTransit = fmt.Errorf("the object is being transferred to another shard: %w", ErrNotOwned)
 	// errNotTransferable means that an object has to stay in its Virtual Node. The errors that give the reason wrap it.
-	errNotTransferable = errors.New("the object cannot be transferred to the Virtual Node of its parent")
+	errNotTransferable = errors.New("the object cannot be transferred to the shard of its parent")
 )
 
 // transfers moves objects to the Virtual Node of their parent. It requests such moves, and carries them out for the objects that this
@@ -136,7 +136,7 @@ func (t *transfers) destinationOf(obj *liveObject) (sharding.VirtualNode, error)
 	number, fromThisGroup := strings.CutPrefix(transferRequestOf(obj), t.requestPrefix())
 	vn, err := sharding.ParseVirtualNode(number, t.buckets.V)
 	if !fromThisGroup || err != nil {
-		return 0, fmt.Errorf("%w: annotation %s: %q is not %q and a Virtual Node", errNotTransferable, sharding.AnnotationTransferTo,
+		return 0, fmt.Errorf("%w: annotation %s: %q is not %q and a shard", errNotTransferable, sharding.AnnotationTransferTo,
 			transferRequestOf(obj), t.requestPrefix())
 	}
 	return vn, nil

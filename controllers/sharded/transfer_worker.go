@@ -229,7 +229,7 @@ func (t *transfers) moveToDestination(ctx context.Context, j *job, obj *liveObje
 		parentIsThere := parent.vn == destination
 		parentMovesThere := transferRequestOf(parent) == transferRequestOf(obj)
 		if !parentIsThere && !parentMovesThere {
-			return fmt.Errorf("%w: the request names Virtual Node %d, and the parent is in %d", errNotTransferable, destination, parent.vn)
+			return fmt.Errorf("%w: the request names shard %d, and the parent is in %d", errNotTransferable, destination, parent.vn)
 		}
 	}
 	if err := t.checkTransferable(ctx, obj); err != nil {

@@ -24,7 +24,7 @@ var metricSections = []metricSection{
 	{prefix: "drover_build_", title: "Version", intro: "All programs serve this metric."},
 	{prefix: "drover_demand_", title: "CapacityRequests", intro: "The scheduler and the manager's back-stop serve these metrics."},
 	{prefix: "drover_bindings_", title: "Bindings", intro: "The scheduler's leader serves these metrics, unless its webhook is turned off."},
-	{prefix: "drover_rollup_", title: "Manager", intro: "The manager sends the roll-up, reads the autoscaler's feed, and drains nodes."},
+	{prefix: "drover_rollup_", title: "Manager", intro: "The manager sends the demand report, reads the autoscaler's status stream, and drains nodes."},
 	{prefix: "drover_autoscaler_", title: "Autoscaler", intro: "A standby has no metrics of clusters."},
 	{prefix: "drover_nodepool_", title: "NodePools", intro: "The manager and the autoscaler serve this metric."},
 	{prefix: "drover_kueue_", title: "Kueue", intro: "The manager serves these metrics. Sum them over its replicas, as only one decides."},

@@ -277,7 +277,7 @@ func TestAViewHasWhatTheClusterMayLaunch(t *testing.T) {
 	}
 	w.operator("east").silent = true
 	w.advance(6 * time.Minute)
-	if got := w.view("east").Problem; !strings.Contains(got, "no roll-up for 5m") {
+	if got := w.view("east").Problem; !strings.Contains(got, "no demand report for 5m") {
 		t.Errorf("a silent cluster has the problem %q", got)
 	}
 }

@@ -52,7 +52,7 @@ func TestNothingIsPlannedWithAStoredRollUpThatHasLostItsSurvey(t *testing.T) {
 	if diff := cmp.Diff(stored.Machines, w.engine().Record("east").Machines); diff != "" {
 		t.Errorf("the machines and their allotments have changed (-stored +got):\n%s", diff)
 	}
-	if !slices.ContainsFunc(w.notes, func(note string) bool { return strings.Contains(note, "silent: no roll-up") }) {
+	if !slices.ContainsFunc(w.notes, func(note string) bool { return strings.Contains(note, "silent: no demand report") }) {
 		t.Errorf("the silence of the cluster is not noticed:\n%s", strings.Join(w.notes, "\n"))
 	}
 }

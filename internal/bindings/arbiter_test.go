@@ -233,7 +233,7 @@ func TestTheSchedulersClientSharesTheLedgerWithTheWebhook(t *testing.T) {
 	}
 
 	r.expect(theirs, true)
-	if err := bind(large); !apierrors.IsForbidden(err) || err.Error() != "other pods have taken the room on node a: Insufficient cpu" {
+	if err := bind(large); !apierrors.IsForbidden(err) || err.Error() != "other pods have taken the free capacity on node a: Insufficient cpu" {
 		t.Errorf("binding the large pod: %v, want a refusal", err)
 	}
 	if err := bind(small); err != nil {

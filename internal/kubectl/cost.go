@@ -111,7 +111,7 @@ func printCost(out terminal.Printer, cost *Cost, evictions map[string]int) {
 			text += ", and " + count(cost.Unpriced, "machine", "machines") + " without a known price"
 		}
 		if !cost.NoBound {
-			text += "; the lower bound for the pods is " + pricing.Format(cost.BoundPerHour)
+			text += "; the lowest possible cost of the pods is " + pricing.Format(cost.BoundPerHour)
 		}
 	}
 	out.Printf("Cost: %s\n", text)

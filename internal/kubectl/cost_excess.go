@@ -191,7 +191,7 @@ func (s *clusterSnapshot) requestsNothing(pod *corev1.Pod) (why, remedy string) 
 	if r := s.profileOf(pod).Resources; r[corev1.ResourceCPU] > 0 || r[corev1.ResourceMemory] > 0 {
 		return "", ""
 	}
-	return "requests no CPU and no memory, so the bound is too low", "Give the pod requests."
+	return "requests no CPU and no memory, so the lowest possible cost is too low", "Give the pod requests."
 }
 
 // selectsNoneOf blames a pod's selector only if it excludes all cheaper offerings whose taints the pod tolerates.
@@ -203,7 +203,7 @@ func (s *clusterSnapshot) selectsNoneOf(cheaper []podneeds.Template) podRule {
 		if !slices.ContainsFunc(cheaper, tolerated) || slices.ContainsFunc(cheaper, admits) {
 			return "", ""
 		}
-		return "can run only on certain nodes, which the bound ignores", "Widen its node selector or affinity, or offer smaller nodes that match."
+		return "can run only on certain nodes, which the lowest possible cost ignores", "Widen its node selector or affinity, or offer smaller nodes that match."
 	}
 }
 
@@ -211,9 +211,9 @@ func printExcess(out terminal.Printer, cost *Cost, excess []Excess) {
 	if len(excess) == 0 {
 		return
 	}
-	title := "Why the cost is far above the bound:"
+	title := "Why the cost is far above the lowest possible cost:"
 	if cost.BoundPerHour > 0 {
-		title = fmt.Sprintf("Why the cost is %.1f times the bound:", cost.PerHour/cost.BoundPerHour)
+		title = fmt.Sprintf("Why the cost is %.1f times the lowest possible cost:", cost.PerHour/cost.BoundPerHour)
 	}
 	rows := []terminal.Text{"NODES\tEXCESS/H\tREASON"}
 	for _, e := range excess[:min(len(excess), maxRows)] {

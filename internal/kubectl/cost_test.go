@@ -45,13 +45,13 @@ func TestStatusSaysWhyTheCostIsFarAboveTheBound(t *testing.T) {
 		objects string
 		want    []string
 	}{
-		"database":               {with("ReplicaSet", "StatefulSet"), []string{"33.0 times the bound", "3.20", "shop/w is the last Ready pod", "second replica"}},
+		"database":               {with("ReplicaSet", "StatefulSet"), []string{"33.0 times the lowest possible cost", "3.20", "shop/w is the last Ready pod", "second replica"}},
 		"Recreate":               {join(pod, recreate), []string{"Recreate"}},
 		"budget":                 {join(pod, yamlBudget("b", "maxUnavailable: 0", 1)), []string{"PodDisruptionBudget b"}},
 		"kube-system":            {yamlSystemPod(""), []string{"is in kube-system"}},
 		"harmless host port":     {with("name: c,", "name: c, ports: [{hostPort: 80, containerPort: 80}],"), []string{"no cheaper place"}},
 		"room on a foreign node": {join(pod, yamlNode("b", "")), []string{"the pods fit on other nodes"}},
-		"no requests":            {join(with(`cpu: "1", memory: 1Gi`, ""), yamlBigMachine("b")), []string{"far above the bound", "requests no CPU"}},
+		"no requests":            {join(with(`cpu: "1", memory: 1Gi`, ""), yamlBigMachine("b")), []string{"far above the lowest possible cost", "requests no CPU"}},
 		"selector":               {with("spec: {", "spec: {nodeSelector: {karpenter.sh/nodepool: p}, "), []string{"only on certain nodes"}},
 		"harmless selector":      {with("spec: {", "spec: {nodeSelector: {kubernetes.io/arch: amd64}, "), []string{"no cheaper place"}},
 		"one lacks requests":     {join(with(`cpu: "1", memory: 1Gi`, ""), yamlPod("w2", "a", "ReplicaSet", "", "")), []string{"no cheaper place"}},
@@ -107,7 +107,7 @@ func TestARuleIsBlamedOnlyIfItKeepsThePodsApart(t *testing.T) {
 		apart = `affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [
   {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: w}}}]}}`
 		honor = "nodeTaintsPolicy: Honor"
-		relax = "Relax the rule"
+		relax = "Relax the constraint"
 		fit   = "fit on"
 	)
 	tainted := yamlNode("system", "") + "\nspec: {taints: [{key: system, effect: NoSchedule}]}"

@@ -26,6 +26,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/base/decoding"
 	"github.com/drover-sh/drover/internal/capacity/devices/allocation"
 	"github.com/drover-sh/drover/internal/capacity/devices/devicetaints"
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
@@ -190,14 +191,7 @@ func kindOf(list client.ObjectList) reflect.Type {
 }
 
 func nameOf(kind reflect.Type) string {
-	name := kind.Elem().Name()
-	if strings.HasSuffix(name, "s") {
-		return name + "es"
-	}
-	if stem, found := strings.CutSuffix(name, "y"); found {
-		return stem + "ies"
-	}
-	return name + "s"
+	return decoding.Plural(kind.Elem().Name())
 }
 
 // installed reports whether the API server has Drover's kinds.

@@ -118,7 +118,7 @@ func (s *blockerSearch) otherReason(pod *corev1.Pod) (why, remedy string) {
 	terms := eviction.Of(pod)
 	switch {
 	case !s.survey.counts(pod):
-		return "is beyond the limits of a roll-up", "Give the pod fewer scheduling rules, or run fewer kinds of pods in its namespace."
+		return "is beyond the limits of a demand report", "Give the pod fewer scheduling constraints, or run fewer kinds of pods in its namespace."
 	case len(terms.Claims()) > 0 && s.objects.unread[reflect.TypeFor[*corev1.PersistentVolumeClaim]()] != nil:
 		return "has a claim that was not read, and counts as ReadWriteOnce", "Run the plan with the permission to list PersistentVolumeClaims."
 	case s.survey.protects(pod):

@@ -27,7 +27,7 @@ var choiceDifferences = []choiceDifference{
 		reason: "SpotLaunches",
 		message: "A spot launch offers the 15 cheapest types that fit, and Karpenter's up to 60. " +
 			"If the NodePool allows on-demand, both leave out types that cost more than that. " +
-			"Drover avoids an interrupted pool for 30 minutes, not 3.",
+			"After an interruption, Drover avoids that type in that zone for 30 minutes, not 3.",
 		applies: func(t *takeover) bool { return t.onAWS() && t.pool.AllowsCapacityType("spot") },
 	},
 	{
@@ -36,8 +36,9 @@ var choiceDifferences = []choiceDifference{
 		applies: func(t *takeover) bool { return t.pool.AllowsCapacityType("spot") && !t.group.OnlyEmpty },
 	},
 	{
-		reason:  "CapacityTypes",
-		message: "Karpenter takes spot whenever there is any. Drover takes on-demand if that is cheaper, or less than twice the price of an interrupted pool.",
+		reason: "CapacityTypes",
+		message: "Karpenter takes spot whenever there is any. Drover takes on-demand if that is cheaper, " +
+			"or less than twice the price of a type that was interrupted in that zone.",
 		applies: func(t *takeover) bool {
 			return t.pool.AllowsCapacityType("spot") && t.pool.AllowsCapacityType("on-demand")
 		},
@@ -59,8 +60,8 @@ var choiceDifferences = []choiceDifference{
 	},
 	{
 		reason: "Preferences",
-		message: "Karpenter follows preferred rules and soft spreads at any price. Drover does so only for on-demand, and otherwise within " +
-			"policy.preferenceShare. It launches no preferred node for a pod that fits on a starting one. Make a rule required if it has to hold.",
+		message: "Karpenter follows preferred affinities and soft spreads at any price. Drover does so only for on-demand, and otherwise within " +
+			"policy.preferenceShare. It launches no preferred node for a pod that fits on a starting one. Make a constraint required if it has to hold.",
 		applies: func(t *takeover) bool { return t.hasPod(hasSoftRule) },
 	},
 }

@@ -30,7 +30,7 @@ func (c *command) plan() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "plan",
 		Short: "Compares the nodes of a cluster with those that Drover would launch for its pods",
-		Long: `Reads the nodes and pods of a cluster, and runs Drover's planner on them until it finds no further saving.
+		Long: `Reads the nodes and pods of a cluster, and runs Drover's planner on them until it finds no further consolidation.
 If the cluster has NodePools of Karpenter, it plans as if Drover had taken them over.
 It works without Drover in the cluster, and changes nothing.`,
 		Example: `  kubectl drover plan

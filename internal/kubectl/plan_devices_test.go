@@ -78,7 +78,7 @@ func TestThePlanSaysWhatItDoesNotKnowAboutDevices(t *testing.T) {
 		want                []string
 	}{
 		{"unknown devices serve no selector", "", selectedH100,
-			[]string{"match their ResourceClaims, which ask for 1 of nvidia.com/gpu; the devices of g are unknown", "0 nodes instead of 0"}},
+			[]string{"match their ResourceClaims, which ask for 1 of nvidia.com/gpu; the devices of g are unknown", "0 nodes, as many as now"}},
 		{"unknown devices are counted for plain claims", "", anyGPU, []string{"The devices of g are unknown, so the plan only counts them", "1 node instead"}},
 		{"known devices do not match", gpus("A100", 8, ""), selectedH100, []string{"has devices that match their ResourceClaims", "not unknown"}},
 		{"a selector fails", gpus("A100", 8, ""), brokenCEL, []string{"the allocator fails", "no such key: missing"}},

@@ -124,7 +124,7 @@ func (t *takeover) droverWaitsFor(pod *corev1.Pod) string {
 	case terms.MustComplete(t.search.rules.cluster):
 		return "runs to completion"
 	case terms.HeldByKueue(t.search.rules.cluster) != "":
-		return "Kueue may not run its successor"
+		return "Kueue may not run its replacement pod"
 	case len(apply(pod, t.search.rules.localVolume)) > 0:
 		return "" // with many kinds of local volumes, Karpenter finds no other node either
 	case t.search.survey.protects(pod):

@@ -26,7 +26,7 @@ const (
 	keptBlocked      = "has pods that Drover does not move"
 	keptSpot         = "has no spot price"
 	keptReserved     = "is reserved, so it is paid for"
-	keptNoSaving     = "no saving removes it"
+	keptNoSaving     = "no consolidation removes it"
 )
 
 // unmanagedNodes returns the reason for each node that the plan does not treat as Drover's. A missing price is no reason if no node has one.

@@ -37,7 +37,7 @@ func (pb *planBuilder) addNotes() {
 			pb.Notes = append(pb.Notes, fmt.Sprintf(format, args...))
 		}
 	}
-	note(bare, "%s no CPU or no memory. The plan has no room for what they really use, and costs too little.", count(bare, "pod requests", "pods request"))
+	note(bare, "%s no CPU or no memory. The plan has no capacity for what they really use, and costs too little.", count(bare, "pod requests", "pods request"))
 	if pb.Now.Total.CostPerHour > 0 {
 		note(len(unpriced), "%s without a price in the list, and left out of all costs: %s.", count(len(unpriced), "node is", "nodes are"),
 			firstOf(unpriced, maxRows))

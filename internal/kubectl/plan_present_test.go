@@ -83,7 +83,7 @@ func nodesOfFamily(f *Fleet, family string) (nodes int) {
 func TestPlanKeepsAReservedNodeAtListPrices(t *testing.T) {
 	c := clusterOf(t, yamlPool("", ""), nodeSoldAs("reserved"), yamlPod("w", "a", "ReplicaSet", "", ""))
 	for _, flag := range []string{"--prices=aws", "--ignore-nodepools"} {
-		wantLines(t, c.run("plan", flag), keptReserved, "for 0.77 an hour instead of 0.77.", "not count as free", "not would not save")
+		wantLines(t, c.run("plan", flag), keptReserved, "for the same 0.77 an hour.", "not count as free", "not would not save")
 	}
 }
 

@@ -95,7 +95,7 @@ func (s *steps) replaceInTurn(ids []string) {
 			return
 		}
 	}
-	s.noteOnce("The limits leave so little room that the plan ends before all drifted nodes are replaced. An installation may replace more.")
+	s.noteOnce("The limits leave so little spare capacity that the plan ends before all drifted nodes are replaced. An installation may replace more.")
 }
 
 // replace removes some machines if all their pods get a place while they still run, and reports whether it did.

@@ -217,16 +217,23 @@ const hoursPerMonth = 730
 func (p *Plan) summary() string {
 	now := p.Now.Total
 	then := p.Drover.Total
-	text := fmt.Sprintf("Drover would run %s instead of %d", count(then.Nodes, "node", "nodes"), now.Nodes)
+	text := "Drover would run " + count(then.Nodes, "node", "nodes")
+	if then.Nodes == now.Nodes {
+		text += ", as many as now"
+	} else {
+		text += fmt.Sprintf(" instead of %d", now.Nodes)
+	}
 	expected := then.CostPerHour
 	if p.SavingPerHour > 0 {
 		expected = now.CostPerHour - p.SavingPerHour
 	}
-	if now.CostPerHour+then.CostPerHour > 0 {
+	switch {
+	case now.CostPerHour > 0 && p.SavingPerHour <= 0 && fmt.Sprintf("%.2f", expected) == fmt.Sprintf("%.2f", now.CostPerHour):
+		text += fmt.Sprintf(", for the same %.2f an hour", expected)
+	case now.CostPerHour > 0:
+		text += fmt.Sprintf(", for %.2f an hour instead of %.2f", expected, now.CostPerHour)
+	case then.CostPerHour > 0:
 		text += fmt.Sprintf(", for %.2f an hour", expected)
-	}
-	if now.CostPerHour > 0 {
-		text += fmt.Sprintf(" instead of %.2f", now.CostPerHour)
 	}
 	if saved := p.SavingPerHour; saved > 0 {
 		text += fmt.Sprintf(": %.0f%% less, or %.0f a month", 100*saved/now.CostPerHour, hoursPerMonth*saved)

@@ -57,7 +57,7 @@ func keepsApart(pod *corev1.Pod) (why, remedy string) {
 	if p := podneeds.ProfileOfPod(pod); len(p.AntiAffinity)+len(p.Avoids)+len(p.Spread) == 0 {
 		return "", ""
 	}
-	return "has a spread, an anti-affinity or a host port that keeps it off the other nodes", "Relax the rule, or offer smaller nodes."
+	return "has a spread, an anti-affinity or a host port that keeps it off the other nodes", "Relax the constraint, or offer smaller nodes."
 }
 
 func dropRules(spec *corev1.PodSpec) {

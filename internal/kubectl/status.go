@@ -288,7 +288,7 @@ func (s *Status) print(out terminal.Printer) {
 		out.Printf("Launches are slowed down for %s: new nodes got no pod.\n\n", firstOf(s.Slowed, 3))
 	}
 	if s.DrainsStopped != "" {
-		out.Printf("Savings and replacements are stopped: %s.\n\n", s.DrainsStopped)
+		out.Printf("Consolidations and node replacements are stopped: %s.\n\n", s.DrainsStopped)
 	}
 	section := func(title, none string, head terminal.Text, n int, row func(i int) terminal.Text) {
 		if n == 0 {
@@ -331,7 +331,7 @@ func (s *Status) print(out terminal.Printer) {
 		o := &s.Offerings[i]
 		return terminal.Sprintf("%s\t%s\t%s\t%s\t%s", o.Name, o.count(), o.Availability, strconv.FormatFloat(o.CostPerHour, 'f', -1, 64), o.Devices)
 	})
-	section("Groups", "no scaled-out controller", "WATCHGROUP\tMEMBERS\tOWNED\tMOVING\tUNOWNED", len(s.Groups), func(i int) terminal.Text {
+	section("Groups", "no sharded controller", "WATCHGROUP\tMEMBERS\tOWNED\tMOVING\tUNOWNED", len(s.Groups), func(i int) terminal.Text {
 		g := &s.Groups[i]
 		return terminal.Sprintf("%s\t%d\t%d\t%d\t%d", g.Name, g.Members, g.Owned, g.Moving, g.Unowned)
 	})

@@ -155,7 +155,7 @@ func (f waitFinder) waitWithoutRequest(pod *corev1.Pod) wait {
 	machines, _ := f.machines(need)
 	switch {
 	case pod.Status.NominatedNodeName != "" && len(machines) == 0:
-		return wait{reason: "the scheduler has nominated a node, and waits for room there"}
+		return wait{reason: "the scheduler has nominated a node, and waits for free capacity there"}
 	case podneeds.NodeWithoutRoom(pod) != "": // the message has the name of the node, so each pod would get a row
 		return wait{reason: "the node of this DaemonSet's pod has no room for it"}
 	case f.leftToKarpenter(pod, d) != "":
@@ -167,7 +167,7 @@ func (f waitFinder) waitWithoutRequest(pod *corev1.Pod) wait {
 	case len(machines) > 0:
 		return wait{reason: nodesOnTheWay}
 	case f.rollup.DemandOf(client.ObjectKeyFromObject(pod)).Booked:
-		return wait{reason: "room is booked for the pod, and the scheduler has not bound it yet"}
+		return wait{reason: "capacity is reserved for the pod, and the scheduler has not bound it yet"}
 	case f.judge.Offerings() == nil:
 		return wait{reason: "the pod fits on no node; the offerings are unknown"}
 	case f.unread[reflect.TypeFor[*fleetv1alpha1.CapacityRequest]()] != nil:

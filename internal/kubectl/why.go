@@ -314,7 +314,7 @@ func (s *clusterSnapshot) explainRequest(w *Why, request *fleetv1alpha1.Capacity
 	id := s.needOfRequest(request)
 	at := slices.IndexFunc(s.needs, func(n podneeds.Need) bool { return n.ID == id })
 	if at < 0 {
-		w.add("roll-up", "It does not count: its pod has ended, or has room on a node that is not Drover's.")
+		w.add("roll-up", "It does not count: its pod has ended, or fits on a node that is not Drover's.")
 		return
 	}
 	need := &s.needs[at]

@@ -37,7 +37,7 @@ func TestASharedClaimKeepsItsNode(t *testing.T) {
 		yamlPod("a", "n1", "ReplicaSet", "", claim), yamlPod("b", "n1", "ReplicaSet", "", claim))
 	const why = "shares the devices of the ResourceClaim shop/model with another pod"
 	wantLines(t, c.run("why", "node/n1"), "Pod shop/a "+why, "ResourceClaimTemplate")
-	wantLines(t, c.run("plan", priceFile(t, gpuType("h", 30, ""))), "Each of the pods shop/a, shop/b "+why, "for 30.00 an hour instead of 30.00")
+	wantLines(t, c.run("plan", priceFile(t, gpuType("h", 30, ""))), "Each of the pods shop/a, shop/b "+why, "for the same 30.00 an hour")
 }
 
 func TestWhyExplainsClaimsThatGetNoRequest(t *testing.T) {

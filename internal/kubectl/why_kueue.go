@@ -101,6 +101,9 @@ func (w *Why) addWorkload(workload *kueue.Workload, now time.Time) (waits bool) 
 	if holds(workload, kueue.WorkloadQuotaReserved) || !holds(workload, fleetv1alpha1.ConditionCapacityChosen) {
 		w.addConsidered(considered(workload))
 	}
+	if waitsForLargerNode(workload) { // it has no start, whatever the settings of its queue are
+		return true
+	}
 	_, start, shown := messages.CutStart(chosenMessage(workload))
 	if !holds(workload, kueue.WorkloadQuotaReserved) {
 		w.addStartWithoutQuota(workload)
@@ -186,6 +189,9 @@ func ofVariant(variant *kueue.Workload) string {
 func (w *Why) addConsidered(lines string) {
 	for line := range strings.Lines(lines) {
 		link := Link{About: "considered", Says: strings.TrimSpace(line)}
+		if link.Says == messages.InadmissibleUntilLargerNode { // addBackoff has explained it
+			continue
+		}
 		link.Cluster, link.Flavor = messages.SubjectOf(line)
 		w.Chain = append(w.Chain, link)
 	}

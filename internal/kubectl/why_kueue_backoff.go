@@ -13,9 +13,10 @@ import (
 
 // This file explains a workload that Drover keeps out of its queue for a while.
 
-func isTooLarge(workload *kueue.Workload) bool {
+// waitsForLargerNode reports whether a workload is kept out of its queue because a pod is too large.
+func waitsForLargerNode(workload *kueue.Workload) bool {
 	chosen := apimeta.FindStatusCondition(workload.Status.Conditions, fleetv1alpha1.ConditionCapacityChosen)
-	return chosen != nil && chosen.Reason == messages.ReasonPodTooLarge
+	return chosen != nil && chosen.Reason == messages.ReasonPodTooLarge && !workloads.QueuedAgainAt(workload).IsZero()
 }
 
 // checkMessage returns the message of a check, without a pause that does not apply.
@@ -33,7 +34,7 @@ func (w *Why) addBackoff(workload *kueue.Workload, now time.Time) {
 	end := due.UTC().Format(time.RFC3339)
 	switch {
 	case due.IsZero():
-	case isTooLarge(workload):
+	case waitsForLargerNode(workload):
 		w.add("kueue", "It stays out of its queue until a node or offering is large enough for each of its pods.")
 		w.add("remedy", "Submit the job again with lower requests, or add a larger node or offering.")
 	case workloads.IsInadmissible(workload):

@@ -3,6 +3,8 @@ package kubectl
 import (
 	"fmt"
 	"testing"
+
+	"github.com/drover-sh/drover/internal/kueue/messages"
 )
 
 // yamlWorkload is the Workload of a Job.
@@ -38,6 +40,16 @@ func TestWhyShowsTheEndOfABackoffOnlyIfTheWorkloadWaitsForIt(t *testing.T) {
 			wantLines(t, out, "capacity is Retry: no room")
 		})
 	}
+}
+
+func TestWhyGivesTheCauseOnceForAPodThatIsTooLarge(t *testing.T) {
+	const cause = "can never run in flavor gpu"
+	c := clusterOf(t, yamlWorkload("ml", "big", "labels: {}", fmt.Sprintf(`status:
+  requeueState: {requeueAt: "2100-01-01T00:00:00Z"}
+  admissionChecks: [{name: capacity, state: Retry, message: %q}]
+  conditions: [{type: Evicted, status: "True", reason: CapacityBackOff}, {type: fleet.lucy.sh/CapacityChosen, status: "False", reason: PodTooLarge, message: %q}]`,
+		cause, messages.FlavorLine("gpu", cause)+"\n"+messages.InadmissibleUntilLargerNode)))
+	wantLines(t, c.run("why", "job/big", "-n=ml"), "capacity is Retry: "+cause, "with lower requests", "not considered", "not its start is unknown")
 }
 
 func TestWhyNamesKueueForAQueuedJobWithoutAWorkload(t *testing.T) {

@@ -42,13 +42,13 @@ func (s *clusterSnapshot) addHolder(w *Why, holder *kueue.Workload) {
 	}
 	name := fmt.Sprintf("%s %s/%s", job.kind.Kind, holder.Namespace, job.name)
 	if holder.Namespace != s.namespace && !seesAll[*corev1.Pod](s.objects) {
-		w.add("kueue", "The admitted job that holds the room is %s.", name)
+		w.add("kueue", "The admitted job that holds the capacity is %s.", name)
 		return
 	}
 	index := indexWorkloads(s.objects, holder.Namespace)
 	if slices.ContainsFunc(allIn[*corev1.Pod](s.objects, holder.Namespace), func(pod *corev1.Pod) bool { return index.ofPod(pod) == holder }) {
-		w.add("kueue", "The admitted job that holds the room is %s. Some of its pods have no node.", name)
+		w.add("kueue", "The admitted job that holds the capacity is %s. Some of its pods have no node.", name)
 		return
 	}
-	w.add("kueue", "The admitted job that holds the room is %s. It has no pods: see kubectl events -n %s", name, holder.Namespace)
+	w.add("kueue", "The admitted job that holds the capacity is %s. It has no pods: see kubectl events -n %s", name, holder.Namespace)
 }

@@ -180,7 +180,7 @@ func (a *nodeAnswer) explainMachine(machine string) {
 	}
 	if !confirmed.IsZero() && a.cluster.now.Sub(confirmed) > staleFeed {
 		a.add("feed", "The manager last heard from the autoscaler %s ago. What the autoscaler said may be outdated.", a.cluster.since(confirmed))
-		a.remedy("Check the logs of the manager and the autoscaler: no node is reclaimed without both.")
+		a.remedy("Check the logs of the manager and the autoscaler: no node is removed without both.")
 	}
 }
 

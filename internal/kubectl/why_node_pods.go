@@ -99,7 +99,7 @@ func (r *podRules) workload(pod *corev1.Pod) (why, remedy string) {
 	}
 	why = p.HeldByKueue(r.cluster)
 	if why != "" {
-		return why, "Delete the pod yourself when its queue has room. " + movesAtDeadline
+		return why, "Delete the pod yourself when its queue has unused quota. " + movesAtDeadline
 	}
 	why = p.HeldByVolume(r.cluster)
 	if why != "" {

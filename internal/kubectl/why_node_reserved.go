@@ -21,7 +21,7 @@ func (a *nodeAnswer) explainReservation() (kept bool) {
 	if reservation == nil {
 		return false
 	}
-	a.add("keeps", "Pod %s could move to the static node %s. That room is reserved for %s, which no offering can serve.",
+	a.add("keeps", "Pod %s could move to the unmanaged node %s. Its free capacity is reserved for %s, which no offering can serve.",
 		pod, reservation.Node, reservation.For)
 	a.remedy("Keep other pods off the reserved nodes with a taint, such as: kubectl taint node %s reserved:PreferNoSchedule", reservation.Node)
 	return true

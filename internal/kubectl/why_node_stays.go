@@ -22,12 +22,12 @@ func (a *nodeAnswer) explainDrain() {
 	if event := a.lastEvent(); event != nil && isCause(event) {
 		a.add("drain", "%s ago: %s", a.cluster.since(timeOf(event)), sentence(event.Message))
 	} else {
-		a.add("drain", "It is being drained for reclaim %s. No event with the cause was found.", drain.ReclaimOf(a.node))
+		a.add("drain", "It is being drained for removal %s. No event with the cause was found.", drain.ReclaimOf(a.node))
 	}
 	rules := newPodRules(a.cluster.objects, a.cluster.now)
 	for _, pod := range a.pods {
 		if _, released := pod.Annotations[fleetv1alpha1.AnnotationReleased]; released {
-			a.add("keeps", "Pod %s/%s is evicted when its successor is Ready.", pod.Namespace, pod.Name)
+			a.add("keeps", "Pod %s/%s is evicted when its replacement pod is Ready.", pod.Namespace, pod.Name)
 			a.explainGatedSuccessor(rules.pods[eviction.WorkloadOf(pod)])
 		} else if why, remedy := rules.budget(pod); why != "" {
 			a.add("keeps", "Pod %s/%s %s.", pod.Namespace, pod.Name, why)
@@ -41,7 +41,7 @@ func (a *nodeAnswer) explainDrain() {
 // explainGatedSuccessor names a pod of a workload that waits for Kueue, if there is one.
 func (a *nodeAnswer) explainGatedSuccessor(pods []*corev1.Pod) {
 	if i := slices.IndexFunc(pods, eviction.IsGatedByKueue); i >= 0 {
-		a.add("keeps", "The successor %s waits for Kueue to admit it.", podName(pods[i]))
+		a.add("keeps", "The replacement pod %s waits for Kueue to admit it.", podName(pods[i]))
 		a.remedy("Give its queue unused quota for one more pod. See kubectl drover why -n %s pod/%s.", pods[i].Namespace, pods[i].Name)
 	}
 }
@@ -64,7 +64,7 @@ func (a *nodeAnswer) explainStay() {
 		a.explainRetiring(figures, fits)
 	}
 	if drain.Closed(a.node) {
-		a.add("drain", "Drover has closed it, so that it can go. It opens for a pod that gets no other node.")
+		a.add("drain", "It takes no new pods, so that it can be removed. Drover lifts that for a pod that gets no other node.")
 	}
 	kept := a.explainKeepers()
 	if !fits {
@@ -89,19 +89,19 @@ func (a *nodeAnswer) explainStay() {
 	switch {
 	case len(a.pods) == 0 && !retiring && len(stays) == 0 && !kept:
 		a.add("brake", "The autoscaler has not reported it as surplus. It keeps a node on which it expects pods, as it does just after the launch.")
-		a.remedy("It is reclaimed if no pod comes.")
+		a.remedy("It is removed if no pod comes.")
 	case len(a.pods) == 0 && len(stays) == 0 && !kept:
-		a.remedy("The autoscaler reports no brake. It reclaims the node unless pods need it.")
+		a.remedy("The autoscaler reports no brake. It removes the node unless pods need it.")
 	case len(a.pods) == 0:
 	case kept:
-		a.remedy("It is reclaimed when nothing keeps it, and its pods have ended or moving them pays.")
+		a.remedy("It is removed when nothing keeps it, and its pods have ended or moving them pays.")
 	case retiring && figures.EvictionPrice > 0:
-		a.remedy("It is reclaimed when its pods have ended. They are evicted earlier only if the saving is likely to pay for that: to "+
+		a.remedy("It is removed when its pods have ended. They are evicted earlier only if the saving is likely to pay for that: to "+
 			"make it cheaper, lower policy.evictionPrice, or the annotation %s of the pods or their namespace.", fleetv1alpha1.AnnotationEvictionWeight)
 	case fits || retiring:
-		a.remedy("It is reclaimed when its pods have ended, or when the autoscaler finds that moving them pays.")
+		a.remedy("It is removed when its pods have ended, or when the autoscaler finds that moving them pays.")
 	default:
-		a.remedy("It is reclaimed when its pods have ended, or when other nodes have room for them or cost less, and moving them pays.")
+		a.remedy("It is removed when its pods have ended, or when other nodes have room for them or cost less, and moving them pays.")
 	}
 }
 
@@ -109,7 +109,7 @@ func (a *nodeAnswer) explainStay() {
 func (a *nodeAnswer) explainRetiring(f retire.Figures, fits bool) {
 	when := ""
 	if !fits {
-		when = ", once its pods have ended or have room elsewhere"
+		when = ", once its pods have ended or fit elsewhere"
 	}
 	a.add("retiring", "It gets new pods only if they fit nowhere else. Removing it saves about %s an hour%s.", pricing.Format(f.SavingPerHour), when)
 	const rounding = 0.0001 // of the annotation
@@ -191,14 +191,14 @@ func (a *nodeAnswer) explainBrake(s keepreason.Stay) {
 	}
 	switch s.Reason {
 	case keepreason.Disabled:
-		a.add("brake", "The autoscaler reclaims no nodes: %s.", s.Message)
+		a.add("brake", "The autoscaler removes no nodes: %s.", s.Message)
 		a.remedy("Switch off policy.disableReclaim and policy.dryRun.")
 	case keepreason.Hold:
-		a.add("brake", "The autoscaler holds back the reclaims of this cluster: %s.", s.Message)
-		a.remedy("A hold ends by itself when the roll-ups are complete and can be planned. If it does not, see the autoscaler's log.")
+		a.add("brake", "The autoscaler holds back the removal of this cluster's nodes: %s.", s.Message)
+		a.remedy("A hold ends by itself when the demand reports are complete and can be planned. If it does not, see the autoscaler's log.")
 	case keepreason.Delay:
 		a.add("brake", "No pod needs it. It is kept%s, in case the demand returns.", until)
-		a.remedy("Wait. The time is at least policy.consolidationDelay, and longer in a pool that was soon needed again.")
+		a.remedy("Wait. The time is at least policy.consolidationDelay, and longer if a removed node of this type and zone was soon needed again.")
 	case keepreason.Idle:
 		a.add("keeps", "No pod needs it. The offering %s keeps it%s, unless another cluster wants it.", s.Message, until)
 		a.remedy("To remove idle machines sooner, set keepIdleFor in the offering. Without it, a prepaid machine has no time limit.")
@@ -206,23 +206,23 @@ func (a *nodeAnswer) explainBrake(s keepreason.Stay) {
 		a.add("brake", "No pod needs it, but policy.maxReclaimsPerMinute is used up.")
 		a.remedy("Wait, or raise policy.maxReclaimsPerMinute.")
 	case keepreason.Budget:
-		a.add("brake", "The disruption budgets allow no further reclaim now.")
+		a.add("brake", "The disruption budgets allow no further removal now.")
 		a.remedy("Wait for other drains or the end of the budget's schedule, or raise policy.disruptionBudgets.")
 	case keepreason.Refusal:
 		a.add("brake", "The manager has refused to drain it, so the autoscaler moves no pods off it%s.", until)
 	case keepreason.Unused:
 		a.add("brake", "A node that was launched for its pods got none. The autoscaler moves no pods off it%s.", until)
 	case keepreason.NoSuccessor:
-		a.add("keeps", "%s has no pod to spare: the successor of an evicted pod is not available.", s.Message)
+		a.add("keeps", "%s has no pod to spare: the replacement of an evicted pod is not available.", s.Message)
 		a.remedy("Get the missing replicas of %s running, undo its rollout, or scale it down.", s.Message)
 	case keepreason.Stopped:
-		a.add("brake", "Savings and replacements are stopped: %s.", s.Message)
+		a.add("brake", "Consolidations and node replacements are stopped: %s.", s.Message)
 		a.remedy("Find out why the new pods of these workloads do not run. Drains resume when they do.")
 	case keepreason.Headroom:
 		if len(a.pods) == 0 {
 			a.add("brake", "It is kept as headroom, for pods to come.")
 		} else {
-			a.add("brake", "The room that its pods leave free may be kept as headroom, for pods to come.")
+			a.add("brake", "The capacity that its pods leave free may be kept as headroom, for pods to come.")
 		}
 		a.remedy("Reduce or delete the CapacityBuffer: see kubectl get capacitybuffers -A.")
 	case keepreason.Learning:
@@ -230,7 +230,7 @@ func (a *nodeAnswer) explainBrake(s keepreason.Stay) {
 		a.remedy("If it has no ResourceSlices after a few minutes, check that their DRA driver runs on it.")
 	case keepreason.Group:
 		a.add("brake", "It is kept, as %s.", s.Message)
-		a.remedy("For a NodePool, these rules are in spec.disruption.")
+		a.remedy("For a NodePool, these settings are in spec.disruption.")
 	case keepreason.Outdated:
 		a.add("brake", "It has to be replaced: %s. That has not begun.", s.Message)
 		a.remedy("A replacement waits for the budgets, for protected pods and gangs, and until the limits and the stock allow another node.")

@@ -26,7 +26,7 @@ func (c *testCluster) asTenant() {
 }
 
 func TestWhyExplainsAWaitingJobWithRightsInItsNamespace(t *testing.T) {
-	const reason = "an admitted job (Workload UID job-secret) holds room"
+	const reason = "an admitted job (Workload UID job-secret) holds capacity"
 	for name, test := range map[string]struct {
 		limit func(*testCluster)
 		want  []string

@@ -76,7 +76,7 @@ func Run(ctx context.Context, config *configv1alpha1.ManagerConfiguration, kubec
 		return err
 	}
 	if err := rollup.Setup(ctx, mgr, rollup.Options{Config: config, Conn: conn, Tracer: traces.rollUps, CurrentAt: watches.CurrentAt}); err != nil {
-		return fmt.Errorf("setting up the controllers of package rollup: %w", err)
+		return fmt.Errorf("setting up the controllers for demand reports and nodes: %w", err)
 	}
 	backstopOptions := backstop.Options{
 		Config: config.Backstop, NoPlugin: config.Nominations.SchedulerNames, Namespace: config.Namespace,
@@ -90,7 +90,7 @@ func Run(ctx context.Context, config *configv1alpha1.ManagerConfiguration, kubec
 		}
 	}
 	if err := backstop.SetupWithManager(mgr, backstopOptions); err != nil {
-		return fmt.Errorf("setting up the back-stop: %w", err)
+		return fmt.Errorf("setting up the controller for pending pods: %w", err)
 	}
 	return start(ctx, mgr, group)
 }

@@ -80,7 +80,7 @@ func (vn VirtualNode) LabelValue() string { return strconv.Itoa(int(vn)) }
 func ParseVirtualNode(label string, v int) (VirtualNode, error) {
 	n, err := strconv.Atoi(label)
 	if err != nil || n < 0 || n >= v || strconv.Itoa(n) != label {
-		return 0, fmt.Errorf("label %s: %q is not a Virtual Node of %d", LabelVirtualNode, label, v)
+		return 0, fmt.Errorf("label %s: %q is not one of %d shards", LabelVirtualNode, label, v)
 	}
 	return VirtualNode(n), nil
 }

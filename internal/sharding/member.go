@@ -12,9 +12,9 @@ import (
 var (
 	// ErrNotOwned means that another member owns the Virtual Node, or will own it. Its keys can be dropped from the
 	// queue, as the owner enqueues them.
-	ErrNotOwned = errors.New("virtual node is not owned by this member")
+	ErrNotOwned = errors.New("the shard is not owned by this member")
 	// ErrBlocked means that the member owns the Virtual Node, but its caches are not complete yet.
-	ErrBlocked = errors.New("caches of the virtual node are not complete yet")
+	ErrBlocked = errors.New("caches of the shard are not complete yet")
 	// ErrFenced means that the member does not hold its Lease. Keep the key in the queue: the session may be new, and
 	// its first renewal pending.
 	ErrFenced = errors.New("member does not hold its lease")

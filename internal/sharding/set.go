@@ -53,17 +53,17 @@ func ParseSet(s string) (Set, error) {
 		}
 		from, err := strconv.ParseInt(first, 10, 32)
 		if err != nil {
-			return nil, fmt.Errorf("set of Virtual Nodes %q: %q is not a number: %w", s, part, err)
+			return nil, fmt.Errorf("set of shards %q: %q is not a number: %w", s, part, err)
 		}
 		to, err := strconv.ParseInt(last, 10, 32)
 		if err != nil {
-			return nil, fmt.Errorf("set of Virtual Nodes %q: %q is not a range of numbers: %w", s, part, err)
+			return nil, fmt.Errorf("set of shards %q: %q is not a range of numbers: %w", s, part, err)
 		}
 		if from < 0 || to < from {
-			return nil, fmt.Errorf("set of Virtual Nodes %q: %q does not ascend from 0", s, part)
+			return nil, fmt.Errorf("set of shards %q: %q does not ascend from 0", s, part)
 		}
 		if to >= MaxVirtualNodes {
-			return nil, fmt.Errorf("set of Virtual Nodes %q: %q goes beyond %d", s, part, MaxVirtualNodes-1)
+			return nil, fmt.Errorf("set of shards %q: %q goes beyond %d", s, part, MaxVirtualNodes-1)
 		}
 		ranges = append(ranges, Range{First: VirtualNode(from), Last: VirtualNode(to)})
 	}

@@ -32,8 +32,8 @@ func section(name string, f Figures, history *page.History) page.Section {
 	return page.Section{Name: name, History: history,
 		Figures: []page.Figure{
 			{Name: "Total cost", Value: fmt.Sprintf("%.2f", f.CostTotal)},
-			{Name: "Lower bound", Value: fmt.Sprintf("%.2f", f.BoundTotal)},
-			{Name: "Cost / bound", Value: ratio},
+			{Name: "Lowest possible cost", Value: fmt.Sprintf("%.2f", f.BoundTotal)},
+			{Name: "Cost / lowest", Value: ratio},
 			{Name: "Most nodes", Value: fmt.Sprint(f.PeakNodes)},
 			{Name: "Launches", Value: fmt.Sprint(f.Launches)},
 			{Name: "Pending at end", Value: fmt.Sprint(f.Pending)},

@@ -187,7 +187,7 @@ func (t *totals) scale(w *Workload, replicas int) {
 func (t *totals) check(path *field.Path, value any) *field.Error {
 	switch {
 	case t.staticNodes > maxStaticNodes:
-		return field.Invalid(path, value, fmt.Sprintf("the scenario has more than the limit of %d static nodes", maxStaticNodes))
+		return field.Invalid(path, value, fmt.Sprintf("the scenario has more than the limit of %d unmanaged nodes", maxStaticNodes))
 	case t.pods > maxPods:
 		return field.Invalid(path, value, fmt.Sprintf("the scenario has more than the limit of %d pods at a time", maxPods))
 	case t.createdPods > maxCreatedPods:

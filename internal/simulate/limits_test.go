@@ -29,7 +29,7 @@ func TestTheLimitsAreForTheWholeScenario(t *testing.T) {
 		"two Jobs at a time":    {two, create("0s", "a", "w", job) + create("9m", "a", "x", job), atATime},
 		"one Job after another": {two, create("0s", "a", "w", job) + create("10m", "a", "x", job), ""},
 		"rollouts":              {two, first + strings.Repeat("{cluster: a, rollout: {name: w}},", 10), "limit of 1000000 pods in all"},
-		"static nodes":          {"{id: a, " + nodes + "}, {id: b, " + nodes + "}", "", "limit of 20000 static nodes"},
+		"static nodes":          {"{id: a, " + nodes + "}, {id: b, " + nodes + "}", "", "limit of 20000 unmanaged nodes"},
 		"devices": {"{id: a, staticNodes: [{count: 1, allocatable: {example.com/gpu: 2G}}], objects: [{apiVersion: resource.k8s.io/v1, " +
 			"kind: DeviceClass, metadata: {name: gpu}, spec: {extendedResourceName: example.com/gpu}}]}", "", "limit of 8192 devices"},
 		"clusters": {strings.Repeat("{id: a},", 1001), "", "must have at most 1000 items"},

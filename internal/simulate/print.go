@@ -56,12 +56,12 @@ func (r *Result) printFigures(to io.Writer) {
 	r.printLists(terminal.NewPrinter(to))
 	r.printTable(to, func(f Figures) []cell {
 		return []cell{number("PENDING", f.Pending), number("NODES", f.Nodes), number("EMPTY", f.EmptyNodes), amount("COST/H", f.CostPerHour),
-			amount("BOUND/H", f.BoundPerHour), number("PEAK", f.PeakNodes), number("LAUNCHES", f.Launches), number("FAILED", f.FailedLaunches),
-			number("RECLAIMS", f.Reclaims), number("EVICTIONS", f.Evictions), amount("TOTAL COST", f.CostTotal),
+			amount("LOWEST/H", f.BoundPerHour), number("PEAK", f.PeakNodes), number("LAUNCHES", f.Launches), number("FAILED", f.FailedLaunches),
+			number("REMOVALS", f.Reclaims), number("EVICTIONS", f.Evictions), amount("TOTAL COST", f.CostTotal),
 			{title: "P50 TO BOUND", text: f.TimeToBound.P50}, {title: "MAX", text: f.TimeToBound.Max}}
 	})
 	r.printTable(to, func(f Figures) []cell {
-		return []cell{amount("TOTAL BOUND", f.BoundTotal), amount("POD DAYS", f.PodDays), number("JOB EVICTIONS", f.EvictionsOfJobs),
+		return []cell{amount("TOTAL LOWEST", f.BoundTotal), amount("POD DAYS", f.PodDays), number("JOB EVICTIONS", f.EvictionsOfJobs),
 			amount("LOST WORK", f.LostWork), {title: "OUTAGE", text: fmt.Sprintf("%.0fs", f.OutageSeconds)},
 			number("SHORT-LIVED NODES", f.ShortLivedNodes), number("EXCESS EVICTIONS", f.ExcessEvictions), number("NODES KILLED", f.NodesKilled),
 			number("CONCENTRATED", f.ConcentratedWorkloads)}

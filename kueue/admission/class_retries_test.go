@@ -45,7 +45,7 @@ func TestAWorkloadOfTheClassBacksOffInsteadOfItsLastFailure(t *testing.T) {
 		"the last attempt":                    {retries: lastAttempt, backsOff: true},
 		"Kueue has retries left":              {retries: earlier},
 		"the administrator lets Kueue end it": {retries: booking.Retries{Check: "class", Limit: 1, Made: 1}},
-		"it collects nodes":                   {retries: lastAttempt, busy: 2},
+		"nodes are held for it":               {retries: lastAttempt, busy: 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newTimeline(t, defaultSpec, exact, 0, changed(reservedFor("w", 2, 0), ofClass))

@@ -58,7 +58,7 @@ func TestAGangThatHasWaitedCollects(t *testing.T) {
 			l.count(1)
 			l.submit(reservedFor("a-small-one", 1, 0))
 			l.is("a-small-one", assess.ReasonCapacityShort, 0, keepsQuota)
-			l.expect("a-small-one", kueue.CheckStatePending, "a gang that has waited longer collects these nodes")
+			l.expect("a-small-one", kueue.CheckStatePending, "these nodes are held for a gang that has waited longer")
 
 			l.remove(pods[2])
 			l.remove(pods[3])

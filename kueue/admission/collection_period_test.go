@@ -68,10 +68,10 @@ func TestAGangMovesToTheFlavorInWhichItCanCollect(t *testing.T) {
 
 			r.wait(time.Second)
 			r.pass()
-			r.considered("gang", "flavor a: needs 5", "flavor b: the workload moves there to collect nodes", "flavor c: needs 5")
+			r.considered("gang", "flavor a: needs 5", "flavor b: the workload moves there, so that nodes are held for it", "flavor c: needs 5")
 			r.settle("gang")
 			r.is("gang", "waits in b", 1)
-			r.expect("gang", kueue.CheckStatePending, "it collects nodes")
+			r.expect("gang", kueue.CheckStatePending, "nodes are held for it")
 
 			r.end(pods[0])
 			r.submit("small", 1)
@@ -157,7 +157,7 @@ func TestAGangKeepsItsNodesWhileItTriesALaunchInAnotherFlavor(t *testing.T) {
 					r.pass()
 					r.reset() // as after a restart
 					r.pass()
-					r.expect("small", kueue.CheckStatePending, "a gang that has waited longer collects these nodes")
+					r.expect("small", kueue.CheckStatePending, "these nodes are held for a gang that has waited longer")
 					if got := r.ask("of-the-class")["of-the-class"]; !got.Behind {
 						t.Fatalf("the answer for the class is %+v, want that it waits", got)
 					}
@@ -230,7 +230,7 @@ func TestOnlyInAStrictQueueAGangMovesToCollectWhereRunningJobsHaveTheQuota(t *te
 	r.submitOld("gang")
 	r.settle("gang")
 	r.is("gang", "waits in a", 0)
-	r.considered("gang", "flavor a: needs", "flavor b: needs…it could collect nodes there, but the queue has no free quota", "flavor c: needs")
+	r.considered("gang", "flavor a: needs", "flavor b: needs…nodes could be held for it there, but the queue has no free quota", "flavor c: needs")
 
 	r.changeQueue(strict)
 	for range 5 {
@@ -294,7 +294,7 @@ func TestAGangOfTheClassMovesToCollect(t *testing.T) {
 	r.occupied("b", 6)
 	r.submitOld("gang", ofClass)
 	r.ask("gang")
-	r.considered("gang", "flavor a: needs", "flavor b: the workload moves there to collect nodes", "flavor c: needs")
+	r.considered("gang", "flavor a: needs", "flavor b: the workload moves there, so that nodes are held for it", "flavor c: needs")
 	r.is("gang", "backs off", 1)
 }
 
@@ -310,7 +310,7 @@ func TestAVariantThatCollectsKeepsTheLeadForItsCollectionPeriod(t *testing.T) {
 		r.pass()
 		var got []string
 		for _, flavor := range threeFlavors {
-			if strings.Contains(r.workload(flavor).Status.AdmissionChecks[0].Message, "it collects nodes") {
+			if strings.Contains(r.workload(flavor).Status.AdmissionChecks[0].Message, "nodes are held for it") {
 				got = append(got, flavor)
 			}
 		}

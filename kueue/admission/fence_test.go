@@ -88,7 +88,7 @@ func TestPodsBehindTheFencePassWithoutAReservation(t *testing.T) {
 				return
 			}
 			l.is("w", "LeftToKarpenter", 0, keepsQuota)
-			l.expect("w", kueue.CheckStateReady, "the fence keeps these pods off its nodes")
+			l.expect("w", kueue.CheckStateReady, "an admission policy keeps these pods off its nodes")
 			l.is("next", assess.ReasonCapacityPromised, 0, keepsQuota)
 		})
 	}

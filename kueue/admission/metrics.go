@@ -35,11 +35,11 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 		}, []string{"check"}),
 		Reserved: prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "drover_kueue_promised_nodes",
-			Help: "Nodes promised to workloads that are not on their way yet, by offering.",
+			Help: "Nodes reserved for workloads that are not on their way yet, by offering.",
 		}, []string{"offering"}),
 		Reservations: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "drover_kueue_promises",
-			Help: "Workloads that hold a promise.",
+			Help: "Workloads that hold reserved capacity.",
 		}),
 		Waiting: prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "drover_kueue_waiting_workloads",

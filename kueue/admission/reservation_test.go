@@ -124,7 +124,7 @@ func TestAJobThatConsumesTheRequestOfAUserIsLeftToTheClass(t *testing.T) {
 	l.is("w", assess.ReasonNotConcerned, 0, keepsQuota)
 }
 
-const holdsRoom = "an admitted job (Workload UID typo) holds room for pods that have not started"
+const holdsRoom = "an admitted job (Workload UID typo) holds capacity for pods that have not started"
 
 func TestAWaitingWorkloadIsToldThatAnAdmittedJobHoldsTheRoom(t *testing.T) {
 	for name, c := range map[string]struct {

@@ -50,7 +50,7 @@ func (c *Controller) freeRoom(ctx context.Context) (*booking.Cluster, *nodefit.R
 	if c.class != nil {
 		booked, err := c.class.ReservedRoom(ctx, cluster)
 		if err != nil {
-			return nil, nil, fmt.Errorf("reading what ProvisioningRequests have booked: %w", err)
+			return nil, nil, fmt.Errorf("reading what ProvisioningRequests have reserved: %w", err)
 		}
 		reserved = append(reserved, booked...)
 	}
@@ -65,7 +65,7 @@ func (c *Controller) freeRoom(ctx context.Context) (*booking.Cluster, *nodefit.R
 func (c *Controller) reservedByCheck(ctx context.Context, cluster *booking.Cluster) ([]nodefit.ReservedRoom, error) {
 	snapshot, err := c.readCheckSnapshot(ctx, cluster)
 	if err != nil {
-		return nil, fmt.Errorf("reading what the admission check has promised: %w", err)
+		return nil, fmt.Errorf("reading what the admission check has reserved: %w", err)
 	}
 	return pass.ReservedRoom(snapshot, c.memory), nil
 }

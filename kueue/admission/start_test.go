@@ -269,7 +269,7 @@ func TestNoLaterWorkloadLaunchesWhileAGangWithAStartTriesACloudAgain(t *testing.
 	s.after(time.Second)
 	s.expect("gang", kueue.CheckStatePending, "its nodes are launched first")
 	s.expectStart("gang", shown)
-	s.expect("long", kueue.CheckStatePending, "collects these nodes")
+	s.expect("long", kueue.CheckStatePending, "these nodes are held for a gang")
 }
 
 func TestAVictimOfAnotherQueueDoesNotGetItsMachinesBack(t *testing.T) {

@@ -20,7 +20,7 @@ scheduler:
   # Sends new pods to drover-scheduler, without a change to their manifests: None, LabelledNamespaces (with drover.sh/scheduler=true), or
   # AllNamespaces (except those with drover.sh/scheduler=false). See docs/scheduling.md.
   defaultFor: None
-  bindingWebhook: true # refuses a binding of another scheduler if the room is taken: see docs/scheduling.md
+  bindingWebhook: true # refuses a binding of another scheduler if the free capacity is taken: see docs/scheduling.md
   allowVersionSkew: false # installs it before 1.36, too, although Kubernetes does not support a scheduler that is newer than the API server
   version: Auto # of Kubernetes that it is built for: 1.36 or 1.37. Auto follows the cluster, but keeps 1.36 for Coscheduling
   featureGates: {} # such as DRAWorkloadResourceClaims: true. Those for PodGroups and DeviceTaintRules are on if the cluster has their API
@@ -32,7 +32,7 @@ scheduler:
 coscheduling:
   enabled: false
 
-# Adds two profiles to the scheduler, which place pods by Virtual Nodes: see docs/sharding-reference.md.
+# Adds two profiles to the scheduler, which place pods by their shards: see docs/sharding-reference.md.
 vnaffinity:
   enabled: false
 

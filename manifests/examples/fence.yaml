@@ -48,7 +48,7 @@ spec:
   - name: vn
     expression: >-
       int((request.operation == 'CREATE' ? object : oldObject).metadata.labels['loadbalance.k8s.io/vn'])
-  # The Virtual Nodes that the member owns, and those that it is draining.
+  # The shards that the member owns, and those that it is draining.
   - name: held
     expression: >-
       [params.spec.?owned.orValue('')] + params.spec.?draining.orValue([]).map(d, d.virtualNodes)
@@ -59,8 +59,8 @@ spec:
       variables.held.exists(set, set != '' && set.split(',').exists(r,
       variables.vn >= int(r.split('-')[0]) && variables.vn <= int(r.split('-')[size(r.split('-')) - 1])))
     messageExpression: >-
-      "Virtual Node " + string(variables.vn) + " is not owned by " + variables.pod
-    message: "the object's Virtual Node is not owned by the writer"
+      "shard " + string(variables.vn) + " is not owned by " + variables.pod
+    message: "the object's shard is not owned by the writer"
     reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

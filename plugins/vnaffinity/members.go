@@ -335,7 +335,7 @@ func (r *membersRole) filter(state fwk.CycleState, pod *corev1.Pod, nodeInfo fwk
 			group, _ := groupOf(pod)
 			percent := strconv.FormatFloat(100*limit.maxShare, 'f', -1, 64)
 			return fwk.NewStatus(fwk.Unschedulable, fmt.Sprintf(
-				"node(s) would put more than %s%% of the Virtual Nodes of WatchGroup %s into one %s (maxShareLostPerDomain)",
+				"node(s) would put more than %s%% of the shards of WatchGroup %s into one %s (maxShareLostPerDomain)",
 				percent, group, limit.topologyKey))
 		}
 	}

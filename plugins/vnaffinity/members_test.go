@@ -165,7 +165,7 @@ func TestLimitRejectsDomains(t *testing.T) {
 		}
 	}
 	_, refused := r.cycle(pods[4])
-	want := "node(s) would put more than 40% of the Virtual Nodes of WatchGroup ns/g into one topology.kubernetes.io/zone " +
+	want := "node(s) would put more than 40% of the shards of WatchGroup ns/g into one topology.kubernetes.io/zone " +
 		"(maxShareLostPerDomain)"
 	if len(refused) != 1 {
 		t.Errorf("refused: %v", refused)

@@ -308,7 +308,7 @@ func (r *objectsRole) countPodsByVirtualNode(schedulerName string, vnCount int) 
 		}
 		podKeys, err := r.podIndexer.IndexKeys(objectIndex, indexValue)
 		if err != nil {
-			return nil, 0, fmt.Errorf("listing the pods with Virtual Nodes: %w", err)
+			return nil, 0, fmt.Errorf("listing the pods with shards: %w", err)
 		}
 		total += len(podKeys)
 		// Split at the last separator. The hash key comes from an annotation, so it may contain the separator too.

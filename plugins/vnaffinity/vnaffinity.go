@@ -278,7 +278,7 @@ func (p *VNAffinity) NormalizeScore(
 func (p *VNAffinity) SignPod(_ context.Context, pod *corev1.Pod) ([]fwk.SignFragment, *fwk.Status) {
 	for _, role := range p.roles {
 		if role.appliesTo(pod) {
-			return nil, fwk.NewStatus(fwk.Unschedulable, "the pod's node depends on those of other pods with Virtual Nodes")
+			return nil, fwk.NewStatus(fwk.Unschedulable, "the pod's node depends on those of other pods with shards")
 		}
 	}
 	return nil, nil

@@ -94,7 +94,7 @@ func TestTheDrainAcceptsEachMoveToStaticRoom(t *testing.T) {
 		return
 	}
 	texts := strings.Join(slices.Collect(maps.Keys(refusals)), "\n")
-	for _, rule := range []string{"free cpu", "room for pods", "taints", "node selector", "host port", "not share a domain", "not near a pod",
+	for _, rule := range []string{"free cpu", "capacity for pods", "taints", "node selector", "host port", "not share a domain", "not near a pod",
 		"carry too many pods", "could break its spread", "fewer zones", "than its volumes", "attach no more"} {
 		if !strings.Contains(texts, rule) {
 			t.Errorf("the drain never refuses a node with %q", rule)

@@ -238,7 +238,7 @@ func bindByHand(t *testing.T, ns, name, node string, options ...podOption) error
 
 func expectNoRoom(t *testing.T, err error) {
 	t.Helper()
-	if err == nil || !strings.Contains(err.Error(), "other pods have taken the room") {
+	if err == nil || !strings.Contains(err.Error(), "other pods have taken the free capacity") {
 		t.Errorf("got %v, want a refusal by the webhook", err)
 	}
 }

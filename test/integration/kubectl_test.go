@@ -62,7 +62,7 @@ Pod kubectl/train
   verdict    The autoscaler cannot serve 1 pod of this shape: no stock left of gpu-8 (zone-a); the nearest offering is gpu-8.
 `, "why", "train", "-n", ns)
 		expectOutput(t, `
-Cost: 1.00 an hour; the lower bound for the pods is 30.00
+Cost: 1.00 an hour; the lowest possible cost of the pods is 30.00
 Evictions in the last hour: ANY
 
 Demand:
@@ -87,7 +87,7 @@ Offerings:
   cpu-16    19         High          1
   gpu-8     0          None          30
 
-Groups: no scaled-out controller
+Groups: no sharded controller
 `, "status")
 	})
 	t.Run("a workload of Kueue", func(t *testing.T) {

@@ -38,7 +38,7 @@ func TestKueueBackfill(t *testing.T) {
 				})
 			}
 			n.addJob("gang", 4)
-			says("gang", "it collects nodes as they become free; its start is unknown, as a job before it has no time limit")
+			says("gang", "nodes are held for it as they become free; its start is unknown, as a job before it has no time limit")
 			n.endJob("endless")
 			says("gang", "it starts by ")
 

@@ -104,7 +104,7 @@ func TestKueueLaunchesFirst(t *testing.T) {
 		k.untilReason("gang", "Collecting")
 		k.remove("first")
 		k.job("small", 1, "8", onFleet)
-		k.untilEvent("a gang that has waited longer collects these nodes", "released its quota")
+		k.untilEvent("these nodes are held for a gang that has waited longer", "released its quota")
 		k.untilReason("gang", "Collecting")
 		k.remove("second")
 		k.untilAdmitted("gang")

@@ -86,7 +86,7 @@ func TestKueueGuide(t *testing.T) {
 		// No offering has the labels that it selects, so it waits until the check has read the fence.
 		k.job("fenced", 1, "8", withoutScheduler, func(j *batchv1.Job) { j.Spec.Template.Spec.NodeSelector = map[string]string{"pool": "karpenter"} })
 		k.untilAdmitted("fenced")
-		expectParts(t, []string{"why", "job/fenced", "-n", k.ns}, "the fence keeps these pods off its nodes")
+		expectParts(t, []string{"why", "job/fenced", "-n", k.ns}, "an admission policy keeps these pods off its nodes")
 	})
 }
 

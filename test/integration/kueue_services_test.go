@@ -49,7 +49,7 @@ func savingWaitsForTheQuotaOfASuccessor(n *tenant) {
 	n.awaitWithBothReplicas("a successor waits for Kueue", func(s tenantState) bool {
 		return slices.ContainsFunc(s.pods, func(pod corev1.Pod) bool { return eviction.IsGatedByKueue(&pod) })
 	})
-	expectParts(n.t, []string{"why", "node/" + old}, "is evicted when its successor is Ready", "waits for Kueue to admit it")
+	expectParts(n.t, []string{"why", "node/" + old}, "is evicted when its replacement pod is Ready", "waits for Kueue to admit it")
 	if s := n.state(); slices.Contains(s.admissions, "nightly") {
 		n.t.Fatalf("the Job has got the quota of the service:%s", s)
 	}

@@ -89,7 +89,7 @@ func TestKueueWaits(t *testing.T) {
 			}
 			events, err := k.events(ctx)
 			return err == nil && backsOff(wls["huge"]) &&
-				strings.Contains(events, "can never run in flavor gpu: a pod of set main requests 16 nvidia.com/gpu, and the largest available node, gpu, has 8"), summary(wls) + events
+				strings.Contains(events, "can never run in flavor gpu: a pod of set main requests 16 nvidia.com/gpu, and the largest offering, gpu, has 8"), summary(wls) + events
 		})
 	})
 

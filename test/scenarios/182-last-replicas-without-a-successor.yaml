@@ -1,4 +1,4 @@
-# In each cluster a workload is left alone on a large node. Its only replica stays if no successor can start first, whatever its weight,
+# In each cluster a workload is left alone on a large node. Its only replica stays if no replacement pod can start first, whatever its weight,
 # and no node is launched in vain. With a volume that several nodes can use, it moves.
 # expect: clusters.recreate.launches == 1
 # expect: clusters.stateful.launches == 1

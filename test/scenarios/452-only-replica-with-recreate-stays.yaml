@@ -1,4 +1,4 @@
-# With Recreate no successor can start first, so the pod stays and nothing is launched for it.
+# With Recreate no replacement pod can start first, so the pod stays and nothing is launched for it.
 # expect: pending == 0
 # expect: evictions == 0
 # expect: launches == 1

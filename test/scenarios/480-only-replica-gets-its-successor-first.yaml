@@ -1,4 +1,4 @@
-# The node of an only replica gets a new template. The pod is evicted when its successor is Ready.
+# The node of an only replica gets a new template. The pod is evicted when its replacement pod is Ready.
 # expect: reclaims == 1
 # expect: outageSeconds == 0
 until: 2h

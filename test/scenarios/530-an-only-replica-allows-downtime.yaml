@@ -1,4 +1,4 @@
-# An only replica that allows downtime leaves its large node, also if no successor can start first. If one can, it still does.
+# An only replica that allows downtime leaves its large node, also if no replacement pod can start first. If one can, it still does.
 # expect: offerings.cpu-16 == 0
 # expect: launches == 8
 # expect: evictions == 4

@@ -314,7 +314,7 @@ func (p *PolicyConfig) Validate(path *field.Path) (errs field.ErrorList) {
 	}
 	if p.MaxReclaimsPerMinute < 0 {
 		errs = append(errs, field.Invalid(path.Child("maxReclaimsPerMinute"), p.MaxReclaimsPerMinute,
-			"must be positive; disableReclaim turns reclaim off"))
+			"must be positive; disableReclaim turns the removal of nodes off"))
 	}
 	for i, b := range p.DisruptionBudgets {
 		errs = append(errs, b.validate(path.Child("disruptionBudgets").Index(i))...)

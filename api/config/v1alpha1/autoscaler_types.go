@@ -24,7 +24,7 @@ type AutoscalerConfiguration struct {
 	// EnableProfiling serves Go's profiles under /debug/pprof/, at the address of the metrics and with the same protection.
 	EnableProfiling bool `json:"enableProfiling,omitempty"`
 
-	// State is a gocloud.dev/blob URL, or kubernetes://<namespace>/<name> for the API server. Machines and the last roll-ups are stored
+	// State is a gocloud.dev/blob URL, or kubernetes://<namespace>/<name> for the API server. Machines and the last demand reports are stored
 	// there. Default file:///var/lib/drover.
 	State string `json:"state,omitempty"`
 	// PreviousState is a URL like State. At its start, the autoscaler moves the state from there to State. Default: none.
@@ -91,7 +91,7 @@ type AutoscalerStandby struct {
 	RetryPeriod *metav1.Duration `json:"retryPeriod,omitempty"`
 }
 
-// FeedConfig configures when the autoscaler sends the feed to a cluster.
+// FeedConfig configures when the autoscaler sends its status stream to a cluster.
 type FeedConfig struct {
 	// Debounce is how long changes are collected before a message is sent. Default 100ms.
 	Debounce *metav1.Duration `json:"debounce,omitempty"`
@@ -173,7 +173,7 @@ type KarpenterNodePools struct {
 	Fallback *KarpenterFallback `json:"fallback,omitempty"`
 }
 
-// KarpenterFallback configures the Lease drover-nodepools, which the autoscaler renews while it stores the manager's roll-ups.
+// KarpenterFallback configures the Lease drover-nodepools, which the autoscaler renews while it stores the manager's demand reports.
 type KarpenterFallback struct {
 	// Namespace of the Lease, which is that of the manager. Required.
 	Namespace string `json:"namespace"`
@@ -248,17 +248,17 @@ type KWOKFaults struct {
 	ReorderEvent   float64 `json:"reorderEvent,omitempty"`
 }
 
-// PolicyConfig limits what the autoscaler launches and reclaims.
+// PolicyConfig limits what the autoscaler launches and removes.
 type PolicyConfig struct {
-	// DryRun logs the plan, and neither launches nor reclaims.
+	// DryRun logs the plan, and neither launches nor removes machines.
 	DryRun bool `json:"dryRun,omitempty"`
-	// DisableReclaim stops all reclaims.
+	// DisableReclaim stops all removals of machines.
 	DisableReclaim bool `json:"disableReclaim,omitempty"`
-	// ConsolidationDelay is how long a machine has to be surplus before it is reclaimed. Default 30s.
+	// ConsolidationDelay is how long a machine has to be surplus before it is removed. Default 30s.
 	ConsolidationDelay *metav1.Duration `json:"consolidationDelay,omitempty"`
-	// MaxReclaimsPerMinute caps reclaims per cluster per minute. Default 100.
+	// MaxReclaimsPerMinute caps removals per cluster per minute. Default 100.
 	MaxReclaimsPerMinute int32 `json:"maxReclaimsPerMinute,omitempty"`
-	// DisruptionBudgets limit how many machines of a cluster are reclaimed at the same time. Every active budget applies. Default: 10%
+	// DisruptionBudgets limit how many machines of a cluster are removed at the same time. Every active budget applies. Default: 10%
 	// of the machines with pods, rounded up, and any number of empty ones.
 	DisruptionBudgets []DisruptionBudget `json:"disruptionBudgets,omitempty"`
 	// Limits restrict launches. Every limit that matches a launch applies. Without a limit of launchesPerMinute for all clusters and offerings,
@@ -266,14 +266,14 @@ type PolicyConfig struct {
 	Limits []Limit `json:"limits,omitempty"`
 	// Shares divide scarce offerings unequally among clusters.
 	Shares []Share `json:"shares,omitempty"`
-	// Preemption reclaims machines of other clusters for a cluster that is short of them, if all their pods have a lower priority, or the same one
+	// Preemption takes machines from other clusters for a cluster that is short of them, if all their pods have a lower priority, or the same one
 	// while it is below its guaranteed number and they are above theirs. Their managers drain them, within PodDisruptionBudgets. Default false.
 	Preemption bool `json:"preemption,omitempty"`
 	// NodeCostPerHour is the cost of a node beyond its price: DaemonSets, addresses, image pulls. A higher value leads to fewer, larger nodes.
 	// Default: the price of one core. That is the lowest among the offerings, but at least two thirds of their lower quartile.
 	NodeCostPerHour *float64 `json:"nodeCostPerHour,omitempty"`
 	// EvictionPrice is what the eviction of one pod counts as, in the currency of the offerings. Pods are moved only if the saving pays for that
-	// in the time for which it is likely to last. A higher value leads to fewer evictions and a higher bill. Also with 0, a saving has to be at
+	// in the time for which it is likely to last. A higher value leads to fewer evictions and a higher bill. Also with 0, a consolidation has to save at
 	// least a tenth of the price of the nodes that go.
 	// Default: the price of one core, as above, for one hour.
 	EvictionPrice *float64 `json:"evictionPrice,omitempty"`
@@ -283,7 +283,7 @@ type PolicyConfig struct {
 	// SecondNode starts a new service with a spread or a preferred anti-affinity by host name on at least two nodes, at any price. The chart
 	// sets it for NodePools, as Karpenter does that.
 	SecondNode bool `json:"secondNode,omitempty"`
-	// CollapseHold is how long nothing is reclaimed after a roll-up has lost more than CollapseFraction of the demand. Defaults 1m and 0.5.
+	// CollapseHold is how long no machine is removed after a demand report has lost more than CollapseFraction of the demand. Defaults 1m and 0.5.
 	// Launches are not delayed.
 	CollapseHold     *metav1.Duration `json:"collapseHold,omitempty"`
 	CollapseFraction float64          `json:"collapseFraction,omitempty"`
@@ -291,10 +291,10 @@ type PolicyConfig struct {
 	// and after failures. The Node then has twice as long to become Ready. A late machine is Failed, and replaced. Time in which the cluster
 	// does not report is not counted. Default 10m.
 	RegistrationDeadline *metav1.Duration `json:"registrationDeadline,omitempty"`
-	// SettleTime is how long the scheduler has to bind pods to a Ready node. If pods are still pending after it, the autoscaler plans more room.
+	// SettleTime is how long the scheduler has to bind pods to a Ready node. If pods are still pending after it, the autoscaler plans more nodes.
 	// Default 30s.
 	SettleTime *metav1.Duration `json:"settleTime,omitempty"`
-	// SilentAfter is how long a cluster may send no roll-up before a metric reports it as silent. Its machines stay. Default 5m.
+	// SilentAfter is how long a cluster may send no demand report before a metric reports it as silent. Its machines stay. Default 5m.
 	SilentAfter *metav1.Duration `json:"silentAfter,omitempty"`
 	// PassDebounce is how long changes are collected before the autoscaler plans. Default 100ms.
 	PassDebounce *metav1.Duration `json:"passDebounce,omitempty"`
@@ -302,9 +302,9 @@ type PolicyConfig struct {
 	// and 5m.
 	LaunchBackoffBase *metav1.Duration `json:"launchBackoffBase,omitempty"`
 	LaunchBackoffMax  *metav1.Duration `json:"launchBackoffMax,omitempty"`
-	// FailedRetention is how long a failed machine stays in the feed. Default 5m.
+	// FailedRetention is how long a failed machine stays in the status stream. Default 5m.
 	FailedRetention *metav1.Duration `json:"failedRetention,omitempty"`
-	// KeptBackoff is the pause before the autoscaler reclaims a machine again that its cluster could not drain. Default 1m.
+	// KeptBackoff is the pause before the autoscaler tries again to remove a machine that its cluster could not drain. Default 1m.
 	KeptBackoff *metav1.Duration `json:"keptBackoff,omitempty"`
 	// Replacement configures which machines are replaced while they are in use.
 	Replacement Replacement `json:"replacement,omitempty"`
@@ -323,7 +323,7 @@ type Replacement struct {
 	UnreadyAfter *metav1.Duration `json:"unreadyAfter,omitempty"`
 }
 
-// DisruptionBudget limits how many machines are reclaimed at the same time.
+// DisruptionBudget limits how many machines are removed at the same time.
 type DisruptionBudget struct {
 	// Nodes is a number, or a percentage of the cluster's machines, rounded up.
 	Nodes intstr.IntOrString `json:"nodes"`

@@ -22,7 +22,7 @@ type ManagerConfiguration struct {
 	Backstop    BackstopConfig   `json:"backstop,omitempty"`
 	Kueue       KueueConfig      `json:"kueue,omitempty"`
 	Sharding    ShardingConfig   `json:"sharding,omitempty"`
-	// Tracing records traces of the pods for which the back-stop writes requests, and continues the scheduler's traces. Default: off.
+	// Tracing records traces of the pods for which the manager writes requests, and continues the scheduler's traces. Default: off.
 	Tracing *TracingConfig `json:"tracing,omitempty"`
 	// NodePoolFallback lets Karpenter launch the nodes of NodePools that are taken over while Drover does not serve the pods. The
 	// autoscaler needs provider.karpenter.nodePools.fallback. It has no effect in a cluster without such NodePools.
@@ -39,14 +39,14 @@ type AutoscalerClient struct {
 	BackoffMax  *metav1.Duration `json:"backoffMax,omitempty"`
 }
 
-// RollUpConfig configures when roll-ups are sent.
+// RollUpConfig configures when demand reports are sent.
 type RollUpConfig struct {
-	// Debounce is how long changes are collected before a roll-up is sent. Default 200ms.
+	// Debounce is how long changes are collected before a demand report is sent. Default 200ms.
 	Debounce *metav1.Duration `json:"debounce,omitempty"`
-	// BurstDelay is how much longer a roll-up may be delayed while the number of pending pods grows: the autoscaler launches fewer, larger
+	// BurstDelay is how much longer a demand report may be delayed while the number of pending pods grows: the autoscaler launches fewer, larger
 	// nodes if it gets all pods of a burst at once. Default 5s; 0s turns it off.
 	BurstDelay *metav1.Duration `json:"burstDelay,omitempty"`
-	// Period is how often a roll-up is sent without a change. Default 10s.
+	// Period is how often a demand report is sent without a change. Default 10s.
 	Period *metav1.Duration `json:"period,omitempty"`
 	// Timeout of one call. Default 5s.
 	Timeout *metav1.Duration `json:"timeout,omitempty"`
@@ -54,7 +54,7 @@ type RollUpConfig struct {
 	AcknowledgeConcurrency int32 `json:"acknowledgeConcurrency,omitempty"`
 }
 
-// ReclaimConfig limits the disruption by reclaims.
+// ReclaimConfig limits the disruption by removals of nodes.
 type ReclaimConfig struct {
 	// MaxConcurrentDrains is how many nodes with pods are drained at a time. Default 10.
 	MaxConcurrentDrains int32 `json:"maxConcurrentDrains,omitempty"`
@@ -65,9 +65,9 @@ type ReclaimConfig struct {
 	EvictionRetry *metav1.Duration `json:"evictionRetry,omitempty"`
 	// DrainDeadline is how long a drain may make no progress. After it the node is uncordoned and reported as kept. Default 15m.
 	DrainDeadline *metav1.Duration `json:"drainDeadline,omitempty"`
-	// RetryPeriod is the pause before the manager searches for nodes again if it has found fewer than the autoscaler reclaims. Default 15s.
+	// RetryPeriod is the pause before the manager searches for nodes again if it has found fewer than the autoscaler removes. Default 15s.
 	RetryPeriod *metav1.Duration `json:"retryPeriod,omitempty"`
-	// DeletionCostQPS limits the writes per second that give the pods of retiring nodes a low deletion cost, so that ReplicaSets that shrink
+	// DeletionCostQPS limits the writes per second that give the pods of scale-down candidates a low deletion cost, so that ReplicaSets that shrink
 	// delete them first. With 0, pods get none. Default 10.
 	DeletionCostQPS *float64 `json:"deletionCostQPS,omitempty"`
 }
@@ -82,7 +82,7 @@ type NominationConfig struct {
 	QPS float64 `json:"qps,omitempty"`
 }
 
-// BackstopConfig configures the back-stop, which writes CapacityRequests for pods that the plugin CapacityRequest does not handle.
+// BackstopConfig configures the manager's controller that writes CapacityRequests for pods that the plugin CapacityRequest does not handle.
 type BackstopConfig struct {
 	// Enabled turns it on. Default true.
 	Enabled *bool `json:"enabled,omitempty"`
@@ -130,8 +130,8 @@ type DispatcherConfig struct {
 
 // ShardingConfig makes the replicas members of a WatchGroup.
 type ShardingConfig struct {
-	// Enabled runs the back-stop and the controllers for Kueue on all replicas, each with its own share of the objects. Only the leader sends
-	// roll-ups, receives the feed and drains nodes. Enabled requires the WatchGroup and the coordinator. Default false: the leader does
+	// Enabled runs the controllers for pending pods and for Kueue on all replicas, each with its own share of the objects. Only the leader sends
+	// demand reports, receives the status stream and drains nodes. Enabled requires the WatchGroup and the coordinator. Default false: the leader does
 	// everything.
 	Enabled bool `json:"enabled,omitempty"`
 	// WatchGroup is the group's name. Default drover-manager.

@@ -12,7 +12,7 @@ type PlannedNodesArgs struct {
 
 	// CapacityNamespace of the UpcomingNodes. Default fleet-system.
 	CapacityNamespace string `json:"capacityNamespace,omitempty"`
-	// ReservationTime is how long a Ready node's room is reserved for the pods that it was launched for. It is also how late a node may be
+	// ReservationTime is how long a Ready node's capacity is reserved for the pods that it was launched for. It is also how late a node may be
 	// before pods stop waiting for it. Default 1m.
 	ReservationTime *metav1.Duration `json:"reservationTime,omitempty"`
 }

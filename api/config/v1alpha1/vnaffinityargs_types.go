@@ -13,7 +13,7 @@ type VNAffinityArgs struct {
 
 	// Members spreads the members of WatchGroups over failure domains. `members: {}` sets all defaults.
 	Members *VNAffinityMembers `json:"members,omitempty"`
-	// Objects places pods by their Virtual Node or hash key: near the member that owns it, or in a domain for each of them.
+	// Objects places pods by their shard or hash key: near the member that owns it, or in a domain for each of them.
 	Objects *VNAffinityObjects `json:"objects,omitempty"`
 }
 
@@ -22,7 +22,7 @@ type VNAffinityMembers struct {
 	// TopologyKeys are the node labels that define failure domains, at most 4, by priority: a later key decides only between nodes that are
 	// equal by the earlier ones. Default topology.kubernetes.io/zone, then kubernetes.io/hostname.
 	TopologyKeys []string `json:"topologyKeys,omitempty"`
-	// MaxShareLostPerDomain is a hard limit for each topology key: the share of a group's Virtual Nodes, above 0 and at most 1, that the
+	// MaxShareLostPerDomain is a hard limit for each topology key: the share of a group's shards, above 0 and at most 1, that the
 	// members in one domain may own. The first member in a domain is always allowed. The keys need not be in TopologyKeys. Default: no limit.
 	MaxShareLostPerDomain map[string]float64 `json:"maxShareLostPerDomain,omitempty"`
 }
@@ -31,9 +31,9 @@ type VNAffinityMembers struct {
 type ObjectsMode string
 
 const (
-	// ObjectsNearOwners is the domain in which the member runs that owns the pod's Virtual Node. The default.
+	// ObjectsNearOwners is the domain in which the member runs that owns the pod's shard. The default.
 	ObjectsNearOwners ObjectsMode = "Owners"
-	// ObjectsInDomains hashes Virtual Nodes to domains.
+	// ObjectsInDomains hashes shards to domains.
 	ObjectsInDomains ObjectsMode = "Domains"
 )
 
@@ -44,10 +44,10 @@ type VNAffinityObjects struct {
 	Mode ObjectsMode `json:"mode,omitempty"`
 	// TopologyKey is the node label that defines the domains. Default topology.kubernetes.io/zone.
 	TopologyKey string `json:"topologyKey,omitempty"`
-	// Namespace and WatchGroup name the group whose members own the Virtual Nodes. Required in mode Owners, refused in mode Domains.
+	// Namespace and WatchGroup name the group whose members own the shards. Required in mode Owners, refused in mode Domains.
 	Namespace  string `json:"namespace,omitempty"`
 	WatchGroup string `json:"watchGroup,omitempty"`
-	// VirtualNodes is the number of Virtual Nodes in mode Domains, 1 to 100000. If a WatchGroup labels the pods, it has to be the group's
+	// VirtualNodes is the number of shards in mode Domains, 1 to 100000. If a WatchGroup labels the pods, it has to be the group's
 	// number. Default 1000. Refused in mode Owners.
 	VirtualNodes int32 `json:"virtualNodes,omitempty"`
 	// NodeSelector selects the nodes whose domains are used in mode Domains. Default: all.

@@ -32,7 +32,7 @@ const (
 	StockUnknown Stock = "Unknown"
 )
 
-// AvailableCapacitySpec describes nodes that could be provisioned. It is a hint, not a reservation.
+// AvailableCapacitySpec describes nodes that could be provisioned. It is an estimate, not a reservation.
 type AvailableCapacitySpec struct {
 	// Requirements that the nodes' labels will meet.
 	// +optional
@@ -143,9 +143,9 @@ type NodeTemplate struct {
 	Devices []byte `json:"devices,omitempty"`
 }
 
-// AvailableCapacityStatus has the age of the hint.
+// AvailableCapacityStatus has the age of the estimate.
 type AvailableCapacityStatus struct {
-	// ObservedTime is when the autoscaler last confirmed the hint.
+	// ObservedTime is when the autoscaler last confirmed the estimate.
 	// +optional
 	ObservedTime *metav1.Time `json:"observedTime,omitempty"`
 	// Terminating is how many machines of this cluster were on their way back to the stock at ObservedTime, in all offerings.
@@ -154,7 +154,7 @@ type AvailableCapacityStatus struct {
 	Terminating *int32 `json:"terminating,omitempty"`
 }
 
-// AvailableCapacity is an eventually consistent hint that nodes could be provisioned. The admission check for Kueue uses it.
+// AvailableCapacity is an eventually consistent estimate of the nodes that could be provisioned. The admission check for Kueue uses it.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status

@@ -49,7 +49,7 @@ const (
 //
 // +kubebuilder:validation:XValidation:rule="!has(self.backoffBase) || !has(self.backoffMax) || duration(self.backoffMax) >= duration(self.backoffBase)",message="backoffMax must not be below backoffBase"
 type CapacityCheckConfigSpec struct {
-	// Mode is Hint, which admits a workload when room or stock for it is certain, or Provision, which launches its nodes first.
+	// Mode is Hint, which admits a workload when free capacity or stock for it is certain, or Provision, which launches its nodes first.
 	// +optional
 	// +kubebuilder:default=Hint
 	Mode CapacityCheckMode `json:"mode,omitempty"`

@@ -11,9 +11,9 @@ import (
 type CapacityRequestPhase string
 
 const (
-	// CapacityRequestPending: the autoscaler has received no roll-up with the request yet. An empty phase means the same.
+	// CapacityRequestPending: the autoscaler has received no demand report with the request yet. An empty phase means the same.
 	CapacityRequestPending CapacityRequestPhase = "Pending"
-	// CapacityRequestAcknowledged: the autoscaler has received a roll-up with the request.
+	// CapacityRequestAcknowledged: the autoscaler has received a demand report with the request.
 	CapacityRequestAcknowledged CapacityRequestPhase = "Acknowledged"
 )
 
@@ -97,7 +97,7 @@ type CapacityRequestSpec struct {
 	// +kubebuilder:validation:MaxItems=16
 	Avoids []PodTerm `json:"avoids,omitempty"`
 
-	// Exclusions are the new nodes that the scheduler rejects for a rule that the other fields do not express. They are not launched for the pod.
+	// Exclusions are the new nodes that the scheduler rejects for a constraint that the other fields do not express. They are not launched for the pod.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=64

@@ -1,6 +1,6 @@
 package v1alpha1
 
-// FeedPosition names a message of the autoscaler's feed. A message has counts and launches that agree. Their objects are written and watched
+// FeedPosition names a message of the autoscaler's status stream. A message has counts and launches that agree. Their objects are written and watched
 // separately, so a reader needs the positions to see whether a count includes a launch.
 type FeedPosition struct {
 	// Session identifies the process that numbers the messages. Positions of different sessions cannot be compared.

@@ -35,8 +35,8 @@ type UpcomingNodeSpec struct {
 	// +kubebuilder:validation:MaxItems=64
 	Taints []corev1.Taint `json:"taints,omitempty"`
 
-	// Plan has the number of pods for which the node is provisioned, by need. The key is the id of the need: a row of the roll-up, with equal
-	// pods. The scheduler plugin PlannedNodes reserves the node's room for them.
+	// Plan has the number of pods for which the node is provisioned, by pod shape. The key is the id of the shape: a row of the demand report, with equal
+	// pods. The scheduler plugin PlannedNodes reserves the node's capacity for them.
 	// +optional
 	// +kubebuilder:validation:MaxProperties=1024
 	Plan map[string]int32 `json:"plan,omitempty"`

@@ -44,7 +44,7 @@ const (
 	// A new node may also have it until its devices are published. Its effect is NoSchedule.
 	TaintClosed = "fleet.lucy.sh/closed"
 
-	// AnnotationReleased is set by the manager on a pod that it has taken out of its ReplicaSet during a drain, so that a successor starts
+	// AnnotationReleased is set by the manager on a pod that it has taken out of its ReplicaSet during a drain, so that a replacement pod starts
 	// before the pod is evicted. Its value is the name of the ReplicaSet.
 	AnnotationReleased = "fleet.lucy.sh/released"
 
@@ -57,17 +57,17 @@ const (
 	// AnnotationRetiring is set with TaintRetiring. Its value is a JSON object with the numbers savingPerHour and evictionPrice.
 	AnnotationRetiring = "fleet.lucy.sh/retiring"
 
-	// AnnotationDeletionCost repeats the controller.kubernetes.io/pod-deletion-cost that the manager has given a pod on a retiring node. If
+	// AnnotationDeletionCost repeats the controller.kubernetes.io/pod-deletion-cost that the manager has given a pod on a scale-down candidate. If
 	// the two differ, the cost is a user's, and the manager leaves it.
 	AnnotationDeletionCost = "fleet.lucy.sh/deletion-cost"
 
-	// AnnotationEvictionWeight is set by users on a pod or a namespace. It is how much the eviction of a pod counts against a saving, where
+	// AnnotationEvictionWeight is set by users on a pod or a namespace. It is how much the eviction of a pod counts against a consolidation, where
 	// an ordinary pod counts 1. With it, the pods of Jobs and gangs may be evicted to save money. The pod's value wins over the namespace's,
 	// which allows that only if it is at most 1.
 	AnnotationEvictionWeight = "fleet.lucy.sh/eviction-weight"
 
-	// AnnotationAllowDowntime is set by users on a pod. With the value true, a saving may evict it although its workload is down until the
-	// successor is Ready. If a successor can start first, it still does.
+	// AnnotationAllowDowntime is set by users on a pod. With the value true, a consolidation may evict it although its workload is down until the
+	// replacement pod is Ready. If a replacement pod can start first, it still does.
 	AnnotationAllowDowntime = "fleet.lucy.sh/allow-downtime"
 
 	// AnnotationDispatchedFlavors is set by the dispatcher on a Workload of Kueue, and MultiKueue copies it to the worker cluster. It has the

@@ -1,5 +1,5 @@
 // Package v1alpha1 has the API objects of sharded controllers. A WatchGroup has the resources of a controller, and a
-// VirtualNodeSlice the Virtual Nodes of one member. API group, annotations and labels have the names of the paper
+// VirtualNodeSlice the shards of one member. API group, annotations and labels have the names of the paper
 // "Cache-Consistent Dynamic Load Balancing for Kubernetes Controllers"; the fields for an exclusive handoff are an
 // addition.
 //

@@ -4,14 +4,14 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// VirtualNodeSet is a set of Virtual Nodes as ascending ranges, for example "0-4,7". With Balanced assignment it takes a few bytes, and at
-// most 300 kB: for every second one of 100,000 Virtual Nodes.
+// VirtualNodeSet is a set of shards as ascending ranges, for example "0-4,7". With Balanced assignment it takes a few bytes, and at
+// most 300 kB: for every second one of 100,000 shards.
 //
 // +kubebuilder:validation:MaxLength=600000
 // +kubebuilder:validation:Pattern=`^([0-9]+(-[0-9]+)?(,[0-9]+(-[0-9]+)?)*)?$`
 type VirtualNodeSet string
 
-// VirtualNodeSliceSpec has the Virtual Nodes of one session of a member. The coordinator writes it.
+// VirtualNodeSliceSpec has the shards of one session of a member. The coordinator writes it.
 //
 // +kubebuilder:validation:XValidation:rule="self.watchGroup == oldSelf.watchGroup",message="watchGroup is immutable"
 // +kubebuilder:validation:XValidation:rule="self.member == oldSelf.member",message="member is immutable"
@@ -40,23 +40,23 @@ type VirtualNodeSliceSpec struct {
 	// +kubebuilder:validation:Minimum=0
 	Epoch int64 `json:"epoch"`
 
-	// Owned has the Virtual Nodes whose objects the member reconciles.
+	// Owned has the shards whose objects the member reconciles.
 	// +optional
 	Owned VirtualNodeSet `json:"owned,omitempty"`
 
-	// Grants have the versions that must be in the member's cache before it starts to reconcile new Virtual Nodes of Owned.
+	// Grants have the versions that must be in the member's cache before it starts to reconcile new shards of Owned.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=4096
 	Grants []Grant `json:"grants,omitempty"`
 
-	// Incoming has the Virtual Nodes that the member will own soon. It lists and watches their objects already.
+	// Incoming has the shards that the member will own soon. It lists and watches their objects already.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=4096
 	Incoming []Order `json:"incoming,omitempty"`
 
-	// Draining has the Virtual Nodes that the member has to release. It starts no new reconcile there, and finishes the running ones.
+	// Draining has the shards that the member has to release. It starts no new reconcile there, and finishes the running ones.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=4096
@@ -67,24 +67,24 @@ type VirtualNodeSliceSpec struct {
 	Counts SpecCounts `json:"counts,omitempty"`
 }
 
-// SpecCounts are numbers of Virtual Nodes.
+// SpecCounts are numbers of shards.
 type SpecCounts struct {
-	// Owned is the number of Virtual Nodes in spec.owned.
+	// Owned is the number of shards in spec.owned.
 	Owned int32 `json:"owned"`
-	// Incoming is the number of Virtual Nodes in spec.incoming.
+	// Incoming is the number of shards in spec.incoming.
 	Incoming int32 `json:"incoming"`
-	// Draining is the number of Virtual Nodes in spec.draining.
+	// Draining is the number of shards in spec.draining.
 	Draining int32 `json:"draining"`
 }
 
-// Order has Virtual Nodes that the member has to list, or to drain. The epoch identifies it.
+// Order has shards that the member has to list, or to drain. The epoch identifies it.
 type Order struct {
 	// Epoch is the epoch in which the coordinator gave the order.
 	Epoch        int64          `json:"epoch"`
 	VirtualNodes VirtualNodeSet `json:"virtualNodes"`
 }
 
-// Grant makes a member the owner of some Virtual Nodes.
+// Grant makes a member the owner of some shards.
 type Grant struct {
 	// Epoch is the epoch in which the member became the owner.
 	Epoch        int64          `json:"epoch"`
@@ -125,13 +125,13 @@ type VirtualNodeSliceStatus struct {
 	// +kubebuilder:validation:MaxItems=4096
 	Warm []Order `json:"warm,omitempty"`
 
-	// Released has the Virtual Nodes of spec.draining in which the member has finished all reconciles.
+	// Released has the shards of spec.draining in which the member has finished all reconciles.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=100000
 	Released []Release `json:"released,omitempty"`
 
-	// Leaving is set by a member that is about to stop: its Virtual Nodes move to other members.
+	// Leaving is set by a member that is about to stop: its shards move to other members.
 	// +optional
 	Leaving bool `json:"leaving,omitempty"`
 
@@ -148,7 +148,7 @@ type VirtualNodeSliceStatus struct {
 	Address string `json:"address,omitempty"`
 }
 
-// Release has Virtual Nodes in which the member has finished all reconciles, and starts no new ones.
+// Release has shards in which the member has finished all reconciles, and starts no new ones.
 type Release struct {
 	// Epoch is the epoch of the order in spec.draining.
 	Epoch        int64          `json:"epoch"`
@@ -159,7 +159,7 @@ type Release struct {
 	Known *KnownVersions `json:"known,omitempty"`
 }
 
-// VirtualNodeSlice has the Virtual Nodes of one member of a WatchGroup. The coordinator writes the spec, and the member the status. Each
+// VirtualNodeSlice has the shards (Virtual Nodes) of one member of a WatchGroup. The coordinator writes the spec, and the member the status. Each
 // write fails if the object has changed since it was read.
 //
 // +kubebuilder:object:root=true

@@ -8,27 +8,27 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// HashFunction maps the hash key of an object to its Virtual Node.
+// HashFunction maps the hash key of an object to its shard.
 //
 // +kubebuilder:validation:Enum=CRC32
 type HashFunction string
 
-// HashCRC32 is CRC32 (IEEE) of the hash key modulo the number of Virtual Nodes.
+// HashCRC32 is CRC32 (IEEE) of the hash key modulo the number of shards.
 const HashCRC32 HashFunction = "CRC32"
 
-// AssignmentPolicy maps Virtual Nodes to members.
+// AssignmentPolicy maps shards to members.
 //
 // +kubebuilder:validation:Enum=Balanced;ConsistentHash
 type AssignmentPolicy string
 
 const (
-	// AssignmentBalanced gives each member an equal share, by weight, and moves as few Virtual Nodes as possible.
+	// AssignmentBalanced gives each member an equal share, by weight, and moves as few shards as possible.
 	AssignmentBalanced AssignmentPolicy = "Balanced"
 	// AssignmentConsistentHash is the paper's ring.
 	AssignmentConsistentHash AssignmentPolicy = "ConsistentHash"
 )
 
-// HandoffMode is how Virtual Nodes move to another member.
+// HandoffMode is how shards move to another member.
 //
 // +kubebuilder:validation:Enum=Exclusive;Eventual
 type HandoffMode string
@@ -58,13 +58,13 @@ const (
 	OptInNone OptInPolicy = "None"
 )
 
-// SelectorMode is how members select the objects of their Virtual Nodes.
+// SelectorMode is how members select the objects of their shards.
 //
 // +kubebuilder:validation:Enum=Labels;ShardRange
 type SelectorMode string
 
 const (
-	// SelectorLabels selects by the label of the Virtual Node, which the coordinator puts on objects.
+	// SelectorLabels selects by the label of the shard, which the coordinator puts on objects.
 	SelectorLabels SelectorMode = "Labels"
 	// SelectorShardRange selects by the API server's hash of the ShardKey. Objects are not labelled.
 	SelectorShardRange SelectorMode = "ShardRange"
@@ -109,7 +109,7 @@ const (
 // +kubebuilder:validation:XValidation:rule="!has(self.optIn) || self.optIn == 'All' || !has(self.resources) || self.resources.all(r, r.optIn == 'All') || self.resources.all(r, r.optIn == self.optIn)",fieldPath=".optIn",messageExpression="self.optIn + ' applies to all resources, and does not go with another optIn of a resource: remove spec.optIn in the same change, or set it to All'"
 // +kubebuilder:validation:XValidation:rule="!has(oldSelf.optIn) || oldSelf.optIn == 'All' || has(self.optIn) || !has(self.resources) || size(self.resources) == 0 || self.resources.exists(r, r.optIn != 'All')",fieldPath=".optIn",messageExpression="'without the stored value ' + oldSelf.optIn + ', every object would take part: keep it, or set it to All if you want that'"
 type WatchGroupSpec struct {
-	// VirtualNodes is the number of partitions of the objects. It is immutable. With at least ten for each member, no member has
+	// VirtualNodes is the number of shards into which the objects are divided. It is immutable. With at least ten for each member, no member has
 	// more than 1.1 times the mean.
 	// +optional
 	// +kubebuilder:default=1000
@@ -117,34 +117,34 @@ type WatchGroupSpec struct {
 	// +kubebuilder:validation:Maximum=100000
 	VirtualNodes int32 `json:"virtualNodes,omitempty"`
 
-	// Selector is how members select the objects of their Virtual Nodes. It is immutable. With ShardRange, a Virtual Node is a range
+	// Selector is how members select the objects of their shards. It is immutable. With ShardRange, a shard is a range
 	// of the API server's hash, all objects of the resources take part, and none is labelled. If the API server's feature gate
 	// ShardedListAndWatch is off, each member receives all objects, and drops those that it does not own.
 	// +optional
 	// +kubebuilder:default=Labels
 	Selector SelectorMode `json:"selector,omitempty"`
 
-	// ShardKey is the field that selector ShardRange hashes. It is immutable. With Namespace, objects are in the same Virtual Node as
+	// ShardKey is the field that selector ShardRange hashes. It is immutable. With Namespace, objects are in the same shard as
 	// their owner; all resources have to be namespaced. UID is for a single resource whose objects own no objects of the group.
 	// +optional
 	ShardKey ShardKey `json:"shardKey,omitempty"`
 
-	// Hash maps an object's hash key to its Virtual Node. It is immutable. Selector ShardRange ignores it.
+	// Hash maps an object's hash key to its shard. It is immutable. Selector ShardRange ignores it.
 	// +optional
 	// +kubebuilder:default=CRC32
 	Hash HashFunction `json:"hash,omitempty"`
 
-	// Assignment maps Virtual Nodes to members.
+	// Assignment maps shards to members.
 	// +optional
 	// +kubebuilder:default=Balanced
 	Assignment AssignmentPolicy `json:"assignment,omitempty"`
 
-	// Handoff is how Virtual Nodes move to another member.
+	// Handoff is how shards move to another member.
 	// +optional
 	// +kubebuilder:default=Exclusive
 	Handoff HandoffMode `json:"handoff,omitempty"`
 
-	// Resources are those that the members reconcile, and those that they own. An object has one Virtual Node, so
+	// Resources are those that the members reconcile, and those that they own. An object has one shard, so
 	// groups with selector Labels that share a resource must have the same virtualNodes and hash. Without resources,
 	// no object is labelled, and members divide keys that they compute.
 	// +optional
@@ -176,14 +176,14 @@ type WatchGroupSpec struct {
 	// +kubebuilder:default={leaseDuration:"15s",renewDeadline:"9s",retryPeriod:"2s",requestTimeout:"5s"}
 	Lease LeaseParameters `json:"lease,omitempty"`
 
-	// NewcomerGrace is how long a new member gets only Virtual Nodes without an owner. So in a rolling update, each
-	// Virtual Node moves once.
+	// NewcomerGrace is how long a new member gets only shards without an owner. So in a rolling update, each
+	// shard moves once.
 	// +optional
 	// +kubebuilder:default="10s"
 	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('0s')",message="must not be negative"
 	NewcomerGrace *metav1.Duration `json:"newcomerGrace,omitempty"`
 
-	// ReturnGrace is how long a stopped member keeps its Virtual Nodes, as it may return with the same name, like in
+	// ReturnGrace is how long a stopped member keeps its shards, as it may return with the same name, like in
 	// a StatefulSet. Their objects are not reconciled meanwhile. With 0s, they move to other members at once.
 	// +optional
 	// +kubebuilder:default="0s"
@@ -299,9 +299,9 @@ func (s WatchGroupSpec) WithDefaults() WatchGroupSpec {
 const (
 	// ConditionAccepted is False if the spec cannot work. Then no slice is written.
 	ConditionAccepted = "Accepted"
-	// ConditionUnowned is True while some Virtual Node has no owner.
+	// ConditionUnowned is True while some shard has no owner.
 	ConditionUnowned = "Unowned"
-	// ConditionMoving is True while some Virtual Node moves to another member.
+	// ConditionMoving is True while some shard moves to another member.
 	ConditionMoving = "Moving"
 	// ConditionUnlabelled is True while objects that take part have no valid label, so that no member reconciles them. It is
 	// Unknown while the group has no member, as no object is labelled then.
@@ -377,17 +377,17 @@ type WatchGroupStatus struct {
 	// +kubebuilder:default=0
 	Members int32 `json:"members"`
 
-	// Owned is how many Virtual Nodes have an owner, including those that are about to move.
+	// Owned is how many shards have an owner, including those that are about to move.
 	// +optional
 	// +kubebuilder:default=0
 	Owned int32 `json:"owned"`
 
-	// Moving is how many Virtual Nodes are moving to another member.
+	// Moving is how many shards are moving to another member.
 	// +optional
 	// +kubebuilder:default=0
 	Moving int32 `json:"moving"`
 
-	// Unowned is how many Virtual Nodes have no owner.
+	// Unowned is how many shards have no owner.
 	// +optional
 	// +kubebuilder:default=0
 	Unowned int32 `json:"unowned"`
@@ -396,7 +396,7 @@ type WatchGroupStatus struct {
 	// +optional
 	UnownedVirtualNodes VirtualNodeSet `json:"unownedVirtualNodes,omitempty"`
 
-	// UnownedObjects is how many objects are in Virtual Nodes without an owner. They are counted after the Virtual Nodes have had no owner
+	// UnownedObjects is how many objects are in shards without an owner. They are counted after the shards have had no owner
 	// for ten seconds.
 	// +optional
 	// +kubebuilder:default=0
@@ -411,7 +411,7 @@ type WatchGroupStatus struct {
 	// +optional
 	OldestUnlabelled *metav1.Time `json:"oldestUnlabelled,omitempty"`
 
-	// TransferableResources are the resources whose objects members may transfer to the Virtual Node of their parent, such as
+	// TransferableResources are the resources whose objects members may transfer to the shard of their parent, such as
 	// "replicasets.apps". These are the resources that no other group labels: its members could be working on the object.
 	// +optional
 	// +listType=set

@@ -26,7 +26,7 @@ const (
 	AnnotationHandled = "loadbalance.k8s.io/handled"
 
 	// Finalizer keeps a VirtualNodeSlice while its member may act on it, and a WatchGroup while it has members.
-	// Otherwise, if a slice is deleted by hand, other members could get Virtual Nodes on which its member still
+	// Otherwise, if a slice is deleted by hand, other members could get shards on which its member still
 	// works.
 	Finalizer = "loadbalance.k8s.io/coordinator"
 

@@ -41,7 +41,7 @@ func (b *brakes) disabledReason() string {
 	case b.Policy.DryRun:
 		return "dry run"
 	case b.Policy.DisableReclaim:
-		return "reclaim is disabled"
+		return "the removal of nodes is disabled"
 	case b.Unreachable:
 		return unreachableReason
 	}
@@ -55,7 +55,7 @@ func (b *brakes) updateHold(now time.Time) {
 	blockedReason := b.demand.Blocked(now)
 	noRollUpReason := ""
 	if !b.demand.Reported {
-		noRollUpReason = "no roll-up since the autoscaler started"
+		noRollUpReason = "no demand report since the autoscaler started"
 	}
 	b.holdReason = cmp.Or(b.disabledReason(), noRollUpReason, blockedReason, collapseReason)
 }

@@ -241,12 +241,12 @@ func (c closing) setClosed(now time.Time, m *machine.Machine, closed bool) {
 		if m.Due() {
 			why = m.DueState.Get().DueFor.Detail
 		}
-		c.machines.Remark(m, "it is closed until its pods have ended: "+why)
+		c.machines.Remark(m, "it takes no new pods, and stays until its pods have ended: "+why)
 		return
 	}
 	m.Closure.Edit().OpenedAt = now
 	if m.Up() {
-		c.machines.Remark(m, "it is no longer closed")
+		c.machines.Remark(m, "it takes new pods again")
 	}
 }
 

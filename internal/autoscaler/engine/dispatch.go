@@ -79,7 +79,7 @@ func whyNoNewNodes(now time.Time, c *cluster) string {
 	case !c.demand.Known:
 		return ErrUnknownCluster.Error()
 	case c.demand.Silent:
-		return fmt.Sprintf("the cluster has sent no roll-up for %s", c.Policy.SilentAfter)
+		return fmt.Sprintf("the cluster has sent no demand report for %s", c.Policy.SilentAfter)
 	case c.NoProvider:
 		return "the autoscaler has no provider"
 	case c.Policy.DryRun:

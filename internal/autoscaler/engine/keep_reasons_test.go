@@ -64,7 +64,7 @@ func TestTheFeedSaysWhyMachinesStay(t *testing.T) {
 		{"the budget also keeps a machine with pods", plan.Plan{Retiring: []plan.Retiring{{Machine: "a"}}}, budget(0),
 			[]stay{{Machine: "a", Reason: "Budget"}}},
 		{"all machines show that reclaims are disabled", emptying("a"), func(s *scripted) { s.shared.Policy.DisableReclaim = true },
-			[]stay{{Machine: "a", Reason: "Disabled", Message: "reclaim is disabled"}, {Machine: "b", Reason: "Disabled", Message: "reclaim is disabled"}}},
+			[]stay{{Machine: "a", Reason: "Disabled", Message: "the removal of nodes is disabled"}, {Machine: "b", Reason: "Disabled", Message: "the removal of nodes is disabled"}}},
 		{"only those that it keeps show a hold", plan.Plan{Retiring: []plan.Retiring{{Machine: "a"}}},
 			func(s *scripted) { s.clusters["east"].demand.Block(epoch, "planning failed") },
 			[]stay{{Machine: "a", Reason: "Hold", Message: "planning failed"}}},

@@ -274,7 +274,11 @@ func (l launcher) gangKey(launch plan.Launch) string {
 func describeLaunch(l plan.Launch) string {
 	var parts []string
 	for _, id := range slices.Sorted(maps.Keys(l.Assignment.Pods)) {
-		parts = append(parts, fmt.Sprintf("%d pods of %s", l.Assignment.Pods[id], id))
+		if pods := l.Assignment.Pods[id]; pods == 1 {
+			parts = append(parts, "1 pod of "+id)
+		} else {
+			parts = append(parts, fmt.Sprintf("%d pods of %s", pods, id))
+		}
 	}
 	for _, id := range l.Trial {
 		parts = append(parts, "a trial with "+id)

@@ -271,7 +271,7 @@ func (e *Engine) publishStock(now time.Time) {
 func (e *Engine) FailPlan(now time.Time, id string) {
 	c := e.clusters[id]
 	c.endPlan()
-	c.demand.Block(now, "planning failed for the cluster's needs: see the autoscaler's log")
+	c.demand.Block(now, "planning failed for the cluster's demand: see the autoscaler's log")
 	c.Wake(now)
 }
 

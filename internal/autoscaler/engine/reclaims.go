@@ -137,7 +137,7 @@ func (r *reclaims) add(inst *instruction, description string) {
 	inst.ID = "r-" + r.NewID()
 	inst.Excluded = map[string]bool{}
 	r.all = append(r.all, inst)
-	r.Note(inst.ID, "reclaiming "+description+": "+inst.Reason)
+	r.Note(inst.ID, "removing "+description+": "+inst.Reason)
 	r.ScheduleSaveAndPublish()
 }
 

@@ -100,7 +100,7 @@ func (r replacer) ensureInstruction(now time.Time, m *machine.Machine, kind remo
 	if inst.Removal != kind && !inst.Forced {
 		inst.Removal = kind
 		inst.Reason = reason
-		r.Note(inst.ID, "reclaiming "+m.ID+": "+reason)
+		r.Note(inst.ID, "removing "+m.ID+": "+reason)
 		r.ScheduleSaveAndPublish()
 	}
 }

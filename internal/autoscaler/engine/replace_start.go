@@ -141,11 +141,11 @@ func (r replacer) cancelIfObsolete(now time.Time, m *machine.Machine) {
 	kind := m.Replaced.Kind
 	switch {
 	case kind == machine.ReplacedNoRoom && r.demand.Reported && !r.daemons.WaitFor(m):
-		r.cancel(m, "no pod of a DaemonSet waits for room on it")
+		r.cancel(m, "no pod of a DaemonSet waits for free capacity on it")
 	case kind == machine.ReplacedOutdated && m.Outdated == "":
 		r.cancel(m, "it is no longer outdated")
 	case r.brakes.keepsPods(m):
-		r.cancel(m, "evicted pods have no successors")
+		r.cancel(m, "evicted pods have no replacement pods")
 	case r.isBlockedByPods(m, kind) && !r.awaitsRecovery(now, m):
 		r.cancel(m, r.blockedText(m))
 	}

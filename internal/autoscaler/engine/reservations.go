@@ -20,7 +20,7 @@ import (
 // These errors mean that a reservation is valid, but cannot be made now.
 var (
 	ErrNoStock             = errors.New("the stock is too small")
-	ErrUnknownCluster      = errors.New("the cluster has never sent a roll-up")
+	ErrUnknownCluster      = errors.New("the cluster has never sent a demand report")
 	ErrTooManyReservations = errors.New("the cluster has too many reservations")
 )
 

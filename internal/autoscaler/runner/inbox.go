@@ -84,7 +84,7 @@ func (in *Inbox) receive(ctx context.Context, cluster string, next func(last del
 	}
 	if ignored != nil {
 		count("late")
-		in.Log.V(1).Info("Ignoring a late roll-up", "cluster", rollUp.Cluster, "session", rollUp.Session, "sequence", rollUp.Sequence)
+		in.Log.V(1).Info("Ignoring a late demand report", "cluster", rollUp.Cluster, "session", rollUp.Session, "sequence", rollUp.Sequence)
 	}
 	if err == nil && entry != nil {
 		entry.stored.Store(true)

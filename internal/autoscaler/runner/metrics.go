@@ -29,7 +29,7 @@ func newMetrics(registry prometheus.Registerer, env *env, hub *Hub) *Metrics {
 		return prometheus.NewCounterVec(prometheus.CounterOpts{Namespace: "drover", Subsystem: "autoscaler", Name: name, Help: help}, labels)
 	}
 	m := &Metrics{
-		RollUps: counter("rollups_total", "Roll-ups by result: stored, unchanged, gap, late, refused, invalid, unavailable.", "result"),
+		RollUps: counter("rollups_total", "Demand reports by result: stored, unchanged, gap, late, refused, invalid, unavailable.", "result"),
 		Reports: counter("machine_reports_total", "Machine reports by result: stored, invalid, unavailable.", "result"),
 		events:  counter("provider_events_total", "Provider events by type.", "type"),
 		lists:   counter("provider_surveys_total", "Listings of the provider's machines by result: ok, error.", "result"),
@@ -73,9 +73,9 @@ func newGaugeSet() (v gaugeSet) {
 		return v.all[len(v.all)-1]
 	}
 	v.machines = gauge("machines", "Machines by cluster and state.", "cluster", "state")
-	v.pods = gauge("pods", "Demand in pods by cluster and verdict: Met, InFlight, Short.", "cluster", "verdict")
-	v.held = gauge("cluster_held", "1 while only interrupted machines are reclaimed from the cluster.", "cluster")
-	v.silent = gauge("cluster_silent", "1 while the cluster's roll-ups have stopped.", "cluster")
+	v.pods = gauge("pods", "Demand in pods by cluster and result: Met, InFlight, Short.", "cluster", "verdict")
+	v.held = gauge("cluster_held", "1 while only interrupted machines are removed from the cluster.", "cluster")
+	v.silent = gauge("cluster_silent", "1 while the cluster's demand reports have stopped.", "cluster")
 	v.unreachable = gauge("cluster_unreachable", "1 while the provider cannot reach the cluster's API server: nothing is launched or removed.", "cluster")
 	v.halted = gauge("cluster_state_corrupt", "1 while the cluster's stored state cannot be read: nothing is launched, ended or acknowledged.", "cluster")
 	v.reclaims = gauge("reclaims_wanted", "Machines that the cluster is asked to drain, chosen or not.", "cluster")
@@ -85,7 +85,8 @@ func newGaugeSet() (v gaugeSet) {
 	v.repairsHeld = gauge("cluster_repairs_held", "1 while more Nodes are not Ready than may be replaced at a time, and until they are repaired.", "cluster")
 	v.kept = gauge("kept_node", "1 for each node that is NotReady, Outdated or Empty, and stays for the local volume of a claim. "+
 		"Without a claim, an annotation forbids its repair.", "cluster", "node", "claim", "state")
-	v.drainsStopped = gauge("cluster_drains_stopped", "1 while savings and replacements wait, as the successors of several workloads have failed.", "cluster")
+	v.drainsStopped = gauge("cluster_drains_stopped",
+		"1 while consolidations and node replacements wait, as the replacement pods of several workloads have failed.", "cluster")
 	v.unmatched = gauge("unmatched_nodes", "Ready Nodes with the provider's label that match no machine.", "cluster")
 	v.unused = gauge("unused_nodes", "Nodes of the last day that were launched for pods, and got none.", "cluster")
 	v.slowed = gauge("slowed_launches", "Needs and machines for whose pods nothing is launched for now, as too many nodes were unused.", "cluster")
@@ -96,7 +97,7 @@ func newGaugeSet() (v gaugeSet) {
 	v.available = gauge("offering_available", "Machines of an offering that can still be launched, by domain.", "offering", "domain")
 	v.reserved = gauge("reserved_machines", "Machines that dispatchers have reserved for the cluster, and that it has not launched yet.", "cluster", "offering", "domain")
 	v.ignored = gauge("file_ignored", "1 while a changed file is invalid, and the last valid one is used. The file is configuration or offerings.", "file")
-	v.feeds = gauge("feed_subscribers", "Open feed subscriptions.")
+	v.feeds = gauge("feed_subscribers", "Open status streams.")
 	return v
 }
 

@@ -87,7 +87,7 @@ func (s *Store) latestOf(ctx context.Context, clusters []string) (objects []stor
 		}
 	}
 	if len(objects) == 0 {
-		return nil, errors.New("it has no record and no roll-up")
+		return nil, errors.New("it has no record and no demand report")
 	}
 	return objects, nil
 }

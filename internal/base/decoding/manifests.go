@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -195,11 +194,7 @@ func countKinds(objects []Object) string {
 	for _, o := range objects {
 		counts[o.Kind]++
 	}
-	var found []string
-	for _, kind := range slices.Sorted(maps.Keys(counts)) {
-		found = append(found, fmt.Sprint(counts[kind], " ", kind))
-	}
-	return strings.Join(found, ", ")
+	return DescribeCounts(counts)
 }
 
 func namesOf(objects []Object) string {

@@ -39,9 +39,9 @@ func TestAllFormsOfAFileGiveTheSameObject(t *testing.T) {
 	for name, test := range map[string]struct{ text, warning string }{
 		"YAML":                         {text: class},
 		"JSON":                         {text: classJSON},
-		"among other kinds":            {text: pool + "---\n" + class + "---\n" + pool, warning: "other objects are ignored: 2 Pool"},
-		"a comment at the separator":   {text: pool + "---# Source: a.yaml\n" + class + "---# the end\n" + pool, warning: "2 Pool"},
-		"concatenated JSON":            {text: poolJSON + classJSON + "\n" + poolJSON, warning: "2 Pool"},
+		"among other kinds":            {text: pool + "---\n" + class + "---\n" + pool, warning: "other objects are ignored: 2 Pools"},
+		"a comment at the separator":   {text: pool + "---# Source: a.yaml\n" + class + "---# the end\n" + pool, warning: "2 Pools"},
+		"concatenated JSON":            {text: poolJSON + classJSON + "\n" + poolJSON, warning: "2 Pools"},
 		"a List":                       {text: "{apiVersion: v1, kind: List, items: [" + poolJSON + ", " + classJSON + "]}", warning: "1 Pool"},
 		"a typed list":                 {text: "{apiVersion: aws/v1, kind: ClassList, items: [{metadata: {name: a}, spec: {pods: 12}}]}"},
 		"an array":                     {text: "[" + classJSON + "]"},
@@ -73,7 +73,7 @@ func TestAnErrorNamesTheFileAndWhatItHas(t *testing.T) {
 	for text, want := range map[string]string{
 		"# nothing":                             "standard input has no Class; found: no objects",
 		"{kind: List, items: []}":               "standard input has no Class; found: no objects",
-		poolJSON + poolJSON:                     "standard input has no Class; found: 2 Pool",
+		poolJSON + poolJSON:                     "standard input has no Class; found: 2 Pools",
 		poolJSON + classJSON + classJSON:        "standard input has 2 objects of the kind Class (a, a), but must have only one",
 		"[" + classJSON + ", {kind: Class}]":    "standard input has 2 objects of the kind Class (a, no name), but must have only one",
 		class + "---\nkind: Class":              "standard input has 2 objects of the kind Class (a, no name), but must have only one",

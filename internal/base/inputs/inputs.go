@@ -83,7 +83,7 @@ func (r Reader) Check(manifests *decoding.Manifests, kinds *Kinds) error {
 			terminal.NewPrinter(r.Stderr).Println("Warning:", mistake)
 		}
 	default:
-		advice := errors.New("if the file is for a newer Kubernetes or a newer operator, --validate=warn admits it")
+		advice := errors.New("if the file is for a newer Kubernetes or a newer operator, try --validate=warn; other checks still apply")
 		return errors.Join(append(mistakes, advice)...)
 	}
 	return nil

@@ -30,9 +30,9 @@ type Refusal struct {
 func (r *Refusal) String() string {
 	reasons := strings.Join(r.Reasons, ", ")
 	if r.Held {
-		return fmt.Sprintf("the room on node %s is kept for a pod that has preempted others: %s", r.Node, reasons)
+		return fmt.Sprintf("the free capacity on node %s is kept for a pod that has preempted others: %s", r.Node, reasons)
 	}
-	return fmt.Sprintf("other pods have taken the room on node %s: %s", r.Node, reasons)
+	return fmt.Sprintf("other pods have taken the free capacity on node %s: %s", r.Node, reasons)
 }
 
 // kubeletRejections returns why a kubelet would fail the pod beside these pods. It leaves out the reasons that do not depend on other pods,

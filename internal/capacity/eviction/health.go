@@ -57,7 +57,7 @@ const (
 	ShortOfReadyPods   Shortage = "too many of its pods are pending or not Ready"
 	ShortOfNewPods     Shortage = "its newest pods do not become Ready"
 	ShortOfSuccessors  Shortage = "it has only one Ready pod, and its other pods do not start"
-	ShortOfAdmission   Shortage = "Kueue has not admitted all of its pods, and may not admit a successor"
+	ShortOfAdmission   Shortage = "Kueue has not admitted all of its pods, and may not admit a replacement pod"
 )
 
 // EndsAtDeadline reports whether the workload's pods move one at a time when a deadline of the user has passed.

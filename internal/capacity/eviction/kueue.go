@@ -97,7 +97,7 @@ func (p *Pod) HeldByKueue(c Cluster) string {
 }
 
 // NotAdmittedReason says why a pod stays whose successor needs an admission, as a phrase that follows the pod's name. The cause follows it.
-const NotAdmittedReason = "would lose its quota in Kueue, and no successor can start first: "
+const NotAdmittedReason = "would lose its quota in Kueue, and no replacement pod can start first: "
 
 // WithoutKueuePlacement returns a bound pod without the node that Kueue has chosen for it, as Kueue chooses again for the
 // successor. It returns any other pod itself. It keeps the labels of the pod's flavor, and does not change its argument.

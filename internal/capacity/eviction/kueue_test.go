@@ -30,8 +30,8 @@ func TestWhichPodsKueueHoldsUntilADeadline(t *testing.T) {
 		"a StatefulSet":                    {ownedBy("StatefulSet").AdmittedInGroup(), ""},
 		"a StatefulSet with a Topology":    {ownedBy("StatefulSet").AdmittedInGroup().PlacedByKueue("a"), "has its node from Kueue"},
 		"a Job with a weight":              {ownedBy("Job").Annotation(weight, "1"), ""},
-		"the same with a Topology":         {ownedBy("Job").Annotation(weight, "1").PlacedByKueue("a"), "Kueue may not run its successor"},
-		"the same, admitted pod by pod":    {ownedBy("Job").Annotation(weight, "1").AdmittedAlone(), "Kueue may not run its successor"},
+		"the same with a Topology":         {ownedBy("Job").Annotation(weight, "1").PlacedByKueue("a"), "Kueue may not run its replacement pod"},
+		"the same, admitted pod by pod":    {ownedBy("Job").Annotation(weight, "1").AdmittedAlone(), "Kueue may not run its replacement pod"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := eviction.Of(test.pod.Obj())

@@ -93,7 +93,7 @@ func (p *Pod) Stays(c Cluster, lastReady bool) string {
 	}
 	if lastReady && p.Serves() && !p.AllowsDowntime {
 		if why := p.NoSuccessor(c); why != "" {
-			return "is the last Ready pod of its workload, and no successor can start first: " + why
+			return "is the last Ready pod of its workload, and no replacement pod can start first: " + why
 		}
 	}
 	return ""
@@ -102,7 +102,7 @@ func (p *Pod) Stays(c Cluster, lastReady bool) string {
 // losesWork is the part of Stays for Jobs and gangs. An eviction weight allows their eviction, unless the successor depends on Kueue.
 func (p *Pod) losesWork(c Cluster) string {
 	if p.finite && p.DependsOnKueue() {
-		return "runs to completion, and Kueue may not run its successor"
+		return "runs to completion, and Kueue may not run its replacement pod"
 	}
 	return p.lacksWeight(c)
 }

@@ -284,7 +284,7 @@ func (n *Node) lacks(requests capacity.Resources) string {
 	}
 	switch first {
 	case "", corev1.ResourcePods:
-		return "have too little free room for pods"
+		return "have too little free capacity for pods"
 	case corev1.ResourceCPU:
 		return "have too little free cpu"
 	case corev1.ResourceMemory:

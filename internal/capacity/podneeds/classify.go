@@ -339,7 +339,7 @@ func affinityForbids(pod *corev1.Pod, known []Affinity) *Decision {
 				"itself: start the selected pods first, or correct the selector", terms[i].TopologyKey)
 		case known[i].Matched && terms[i].TopologyKey == corev1.LabelHostname:
 			return no(ReasonTiedToPods, "the pod has to run on the node of the pods that its required affinity selects: "+
-				"only room on that node helps")
+				"only free capacity on that node helps")
 		}
 	}
 	return nil

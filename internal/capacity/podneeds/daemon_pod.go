@@ -64,10 +64,10 @@ func classifyDaemon(pod *corev1.Pod, facts Facts) *Decision {
 	at := slices.IndexFunc(facts.Rejections, func(r Rejection) bool { return lacksRoom(r.Reason) })
 	if at < 0 || node == "" {
 		// New nodes reject these pods until they are Ready, so an event would mostly be wrong.
-		return silent(ReasonTiedToNode, "the pod of a DaemonSet can run only on its own node, which Drover replaces only for lack of room")
+		return silent(ReasonTiedToNode, "the pod of a DaemonSet can run only on its own node, which Drover replaces only for lack of free capacity")
 	}
 	problem := "node " + node + " has no room for this pod of a DaemonSet (" + facts.Rejections[at].Reason + ")"
-	advice := "free room on the node"
+	advice := "free some capacity on the node"
 	if !preemption.IsRoomTaken(pod) {
 		advice += ", or give the DaemonSet a priority that preempts other pods"
 	}
@@ -85,7 +85,7 @@ func classifyDaemon(pod *corev1.Pod, facts Facts) *Decision {
 	if d := noTemplate(anywhere, facts.Templates, false); d != nil {
 		return no(d.Reason, "%s, and it is not replaced: %s", problem, d.Message)
 	}
-	terms := "an offering is large enough for this pod, and the node's pods may be evicted and have room on new nodes with the DaemonSet"
+	terms := "an offering is large enough for this pod, and the node's pods may be evicted and fit on new nodes with the DaemonSet"
 	if !IsSystemDaemon(pod) {
 		terms += ". Pods of other namespaces are evicted only if an administrator has given this namespace the label " + TrustLabel + " to allow that"
 	}

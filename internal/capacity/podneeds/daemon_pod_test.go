@@ -96,9 +96,9 @@ func TestTheEventOfADaemonSetsPodSaysWhetherItsNodeIsReplaced(t *testing.T) {
 		"no room": {"1", noCPU, machine, ReasonNoRoomForDaemon, "(Insufficient cpu). Drover replaces the node", false},
 		"host port": {"1", "0/1 nodes are available: 1 node(s) didn't have free ports for the requested pod ports.", machine,
 			ReasonNoRoomForDaemon, "Drover replaces the node", false},
-		"static node":    {"1", noCPU, static, ReasonTiedToNode, "has not launched: free room on the node", false},
+		"static node":    {"1", noCPU, static, ReasonTiedToNode, "has not launched: free some capacity on the node", false},
 		"too large":      {"9", noCPU, machine, ReasonNoOfferingLargeEnough, "it is not replaced", false},
-		"another reason": {"1", "0/1 nodes are available: 1 node(s) had untolerated taint(s).", machine, ReasonTiedToNode, "only for lack of room", true},
+		"another reason": {"1", "0/1 nodes are available: 1 node(s) had untolerated taint(s).", machine, ReasonTiedToNode, "only for lack of free capacity", true},
 	} {
 		d := Classify(agentFor(0, tc.cpu).Obj(), Facts{Rejections: RejectionsOfMessage(tc.message),
 			Templates: []Template{{Name: "cpu-8", Allocatable: capacity.Resources{"cpu": 8000}}},

@@ -117,7 +117,7 @@ func (p Profile) Check() error {
 		}
 	}
 	if n := p.Size(); n > MaxNeedSize {
-		return invalid("requirements", "the need counts as %d bytes: must be at most %d", n, MaxNeedSize)
+		return invalid("requirements", "the pod shape counts as %d bytes: must be at most %d", n, MaxNeedSize)
 	}
 	return nil
 }
@@ -183,7 +183,7 @@ func checkRequirement(r *capacity.Requirement, same bool) error {
 		}
 	case capacity.OperatorSame:
 		if !same {
-			return invalid("operator", "%q: Same is allowed only in the requirements of a need, as it applies to the need as a whole", r.Operator)
+			return invalid("operator", "%q: Same is allowed only in the requirements of a pod shape, as it applies to all of its pods together", r.Operator)
 		}
 	default:
 		return invalid("operator", "%.40q: must be In, NotIn, Exists, DoesNotExist, Gt, Lt or Same", r.Operator)

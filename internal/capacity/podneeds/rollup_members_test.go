@@ -78,7 +78,7 @@ func TestTheSetsOfAPodAndOfANamespaceAreBounded(t *testing.T) {
 			t.Errorf("%s: %d sets, want %d", name, got, c.want)
 		}
 		if c.want >= maxWideSets {
-			checkExceeded(t, r.Snapshot(), "selectors: the hard rules of namespace ")
+			checkExceeded(t, r.Snapshot(), "selectors: the hard scheduling constraints of namespace ")
 		}
 		for _, pod := range c.pods {
 			r.DeletePod(types.NamespacedName{Namespace: pod.Namespace, Name: pod.Name})

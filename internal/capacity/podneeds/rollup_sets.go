@@ -137,7 +137,8 @@ func (x *podSets) hold(namespace string, selectors []podset.Selector) (held []*p
 func (x *podSets) fullNamespaces() (full []*FieldError) {
 	for a, held := range x.held {
 		if len(held) >= a.limit() {
-			problem := fmt.Sprintf("the hard rules of namespace %s have %d selectors of one kind, which is the limit: further ones are ignored", a.namespace, len(held))
+			problem := fmt.Sprintf("the hard scheduling constraints of namespace %s have %d selectors of one kind, which is the limit: further ones are ignored",
+				a.namespace, len(held))
 			full = append(full, &FieldError{Field: "selectors", Problem: problem})
 		}
 	}

@@ -239,7 +239,7 @@ func (p *pass) placeable(g *gang) []*member {
 	for _, m := range g.pending {
 		switch {
 		case m.static == fitsStatic:
-			p.hold(HasRoom, "the pod has room on a node that is not Drover's, and waits for the rest of PodGroup "+g.key.Name, m)
+			p.hold(HasRoom, "the pod fits on a node that is not Drover's, and waits for the rest of PodGroup "+g.key.Name, m)
 		case !m.Requested && (g.together() || len(g.quotas) > 0):
 			p.hold(Waiting, "the pod has no request", m)
 		}
@@ -248,7 +248,7 @@ func (p *pass) placeable(g *gang) []*member {
 		}
 	}
 	if g.together() && len(found) < g.missing() {
-		const format = "PodGroup %s needs nodes for %d pods at once, and only %d have a request or room; see the events of the others"
+		const format = "PodGroup %s needs nodes for %d pods at once, and only %d have a request or fit on a node; see the events of the others"
 		p.hold(Waiting, fmt.Sprintf(format, g.key.Name, g.missing(), len(found)), g.pending...)
 		return nil
 	}

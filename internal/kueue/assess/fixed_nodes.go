@@ -59,6 +59,6 @@ func tooLargeForNodes(set *PodSet, nodes []*podneeds.Template) string {
 func (a *Result) ruleOutLaunch(w *Workload) {
 	a.Outlook = NoCapacity
 	a.Reason = ReasonCapacityShort
-	a.Text = w.NeedsText() + "the room on Ready nodes does not meet the rules of its pods for topology or spread"
+	a.Text = w.NeedsText() + "the free capacity on Ready nodes does not meet the topology or spread constraints of its pods"
 	a.Lacking = w.ConcernedSets()
 }

@@ -202,7 +202,7 @@ func (p *placer) takeNodes(set *PodSet, eligible []*Offering) (shortage string) 
 	}
 	switch {
 	case len(eligible) == 0:
-		return "no matching offering has nodes where its other pods have room"
+		return "no matching offering has nodes where its other pods fit"
 	case len(usable) == 0 && eligible[0].Availability == fleetv1alpha1.AvailabilityNone: // no minAvailability accepts that
 		return p.roomText(set, s.stockText(set, 0, eligible))
 	case len(usable) == 0:

@@ -55,7 +55,7 @@ func awaitRoom(victims ledger.Victims, w *Workload, world World) *Result {
 	if after != nil {
 		after.Outlook = NoCapacity
 		after.Reason = ReasonPodsTerminating
-		after.Text = w.NeedsText() + "it waits for the room of terminating pods"
+		after.Text = w.NeedsText() + "it waits for the capacity of terminating pods"
 	}
 	return after
 }

@@ -115,7 +115,7 @@ func tooLarge(set *PodSet, matching, fresh []*Offering, world World) string {
 	if most[name] == 0 && describe.IsDevice(name) {
 		return "" // the nodes with such devices may be missing for the moment
 	}
-	return fmt.Sprintf("can never run in flavor %s: a pod of set %s requests %s, and the largest available node, %s, has %s",
+	return fmt.Sprintf("can never run in flavor %s: a pod of set %s requests %s, and the largest offering, %s, has %s",
 		set.Flavor, set.Name, describe.Quantity(name, amount), largest.Name, describe.Quantity(name, most[name]))
 }
 

@@ -40,7 +40,7 @@ func (s *stock) othersText(offerings []*Offering) string {
 	var taken int32
 	for _, o := range offerings {
 		if s.world.Taken.Blocked(o.Name, "") {
-			return " (a gang that has waited longer collects these nodes)"
+			return " (these nodes are held for a gang that has waited longer)"
 		}
 		if s.world.Taken.Blocked(o.Name, s.w.StrictQueue) {
 			return " (an earlier workload of its StrictFIFO queue waits for these nodes)"

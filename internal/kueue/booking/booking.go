@@ -47,7 +47,7 @@ const MaxPods = 100_000
 // Transfers counts the requests that pods have taken over. internal/kueue/provisioning registers it.
 var Transfers = prometheus.NewCounter(prometheus.CounterOpts{
 	Name: "drover_kueue_provisioning_handovers_total",
-	Help: "CapacityRequests that went from a booking to a pod.",
+	Help: "CapacityRequests that were written in advance, and that a pod has taken over.",
 })
 
 // Booking requests capacity for pods that do not exist yet, with a CapacityRequest for each. A new pod takes over one of them.

@@ -22,7 +22,7 @@ func (p *pass) collect(j *Job, options []*option) (best *collection, start strin
 	h := p.histories[j.ID]
 	if couldCarry(p.collected, options) {
 		h.period.Interrupt(p.now)
-		return nil, timeline.Unknown("an earlier job collects the machines that it needs")
+		return nil, timeline.Unknown("the machines that it needs are held for an earlier job")
 	}
 	all := p.collections(options, func(o *option) []*pool { return o.worker.pools })
 	if len(all) == 0 {
@@ -40,7 +40,7 @@ func (p *pass) collect(j *Job, options []*option) (best *collection, start strin
 	}
 	p.collected = append(p.collected, best.pools...)
 	p.kept = append(p.kept, best.pools...)
-	best.rejection += fmt.Sprintf("; it collects machines here as they become free, and lacks %d of %d", best.missing, best.needed)
+	best.rejection += fmt.Sprintf("; machines are held for it here as they become free, and it lacks %d of %d", best.missing, best.needed)
 	// Empty nodes of the same pools in other clusters return to the stock only if no later job gets them.
 	visited := map[*worker]bool{best.worker: true}
 	for _, o := range options {

@@ -25,7 +25,7 @@ func TestALargeGangCollectsMachines(t *testing.T) {
 	f.submit("late", 2)
 	f.free("h100", "r1", 4)
 	lines := f.expect("large: Collecting, 4 h100/r1 for east", early, "late: NoCapacity")
-	mentions(t, lines["large"], "it collects machines here as they become free, and lacks 8 of 12")
+	mentions(t, lines["large"], "machines are held for it here as they become free, and it lacks 8 of 12")
 
 	// It moves to the cluster with free room, and later jobs do not get that room.
 	f.empty("west", "h100", "r1", 5)

@@ -204,7 +204,7 @@ func (o *option) lack(nodes []fit.Node, available supply) string {
 			return fmt.Sprintf("%s, and the stock for %d%s", needs, onStock, limited) + o.claimFailure(set, nodes)
 		}
 	}
-	return fmt.Sprintf("needs %d pods; free room and stock cannot carry all of them together in their topology", pods(o.sets))
+	return fmt.Sprintf("needs %d pods; free capacity and stock cannot carry all of them together in their topology", pods(o.sets))
 }
 
 // line describes the option, and why it has lost against the best one.

@@ -157,7 +157,7 @@ func newWorker(name string, v View, manager demand.Devices, now time.Time) *work
 	case v.Problem != "":
 		w.unavailable = v.Problem
 	case v.Room == nil:
-		w.unavailable = "its manager has not reported its queues and free room; it needs kueue.enabled"
+		w.unavailable = "its manager has not reported its queues and free capacity; it needs kueue.enabled"
 		w.stateUnknown = true
 	case v.RoomAge.AsDuration() > reportLife:
 		w.unavailable = fmt.Sprintf("its manager has not reported for more than %s", reportLife)

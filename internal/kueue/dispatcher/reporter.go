@@ -63,7 +63,7 @@ func (r *reporter) run(ctx context.Context) (computed time.Duration, err error) 
 	case codes.Unavailable, codes.DeadlineExceeded: // the roll-ups log an outage
 		return computed, nil
 	}
-	return idlePeriod, fmt.Errorf("reporting the free room: %w", err)
+	return idlePeriod, fmt.Errorf("reporting the free capacity: %w", err)
 }
 
 func (r *reporter) read(ctx context.Context, report *fleetpb.RoomReport) error {

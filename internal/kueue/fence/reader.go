@@ -74,7 +74,7 @@ func (r *Reader) readPolicy(ctx context.Context) {
 	case apierrors.IsNotFound(err), apimeta.IsNoMatchError(err):
 		r.policy = nil
 	default:
-		ctrl.LoggerFrom(ctx).Error(err, "Cannot read the fence for Karpenter", "policy", policyName, "assumedInstalled", r.policy != nil)
+		ctrl.LoggerFrom(ctx).Error(err, "Cannot read the admission policy for Karpenter", "policy", policyName, "assumedInstalled", r.policy != nil)
 	}
 }
 

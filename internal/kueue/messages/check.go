@@ -60,7 +60,7 @@ const karpenterText = "leaves them to Karpenter"
 
 // LeftToKarpenter returns the message for pods that the fence keeps off Drover's nodes. The pods of the given scheduler are not fenced.
 func LeftToKarpenter(scheduler string) string {
-	return "Drover has not checked or reserved capacity: the fence keeps these pods off its nodes, and " + karpenterText +
+	return "Drover has not checked or reserved capacity: an admission policy keeps these pods off its nodes, and " + karpenterText +
 		". For Drover's nodes, set schedulerName: " + scheduler
 }
 
@@ -71,7 +71,7 @@ const holderText = "an admitted job (Workload UID "
 
 // HolderNote returns the note about an admitted workload that has reserved room without using it.
 func HolderNote(uid string) string {
-	return "; " + holderText + uid + ") holds room for pods that have not started"
+	return "; " + holderText + uid + ") holds capacity for pods that have not started"
 }
 
 var holderPattern = regexp.MustCompile(regexp.QuoteMeta(holderText) + `([^)]+)\)`)

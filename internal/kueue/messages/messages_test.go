@@ -10,8 +10,8 @@ func TestTheTextsAreTheStoredOnes(t *testing.T) {
 	for _, c := range []struct{ got, want string }{
 		{WithNextCheck("no room", 39500*time.Millisecond), "no room; next check in 40 s"},
 		{WithPause("no room", time.Minute), "no room; queued again in 60 s"},
-		{HolderNote("u-1"), "; an admitted job (Workload UID u-1) holds room for pods that have not started"},
-		{LeftToKarpenter("s"), "Drover has not checked or reserved capacity: the fence keeps these pods off its nodes, and leaves them to Karpenter. " +
+		{HolderNote("u-1"), "; an admitted job (Workload UID u-1) holds capacity for pods that have not started"},
+		{LeftToKarpenter("s"), "Drover has not checked or reserved capacity: an admission policy keeps these pods off its nodes, and leaves them to Karpenter. " +
 			"For Drover's nodes, set schedulerName: s"},
 		{FlavorLine("a", "chosen"), "flavor a: chosen"},
 		{ClusterLine("west", "", "chosen"), "cluster west: chosen"},
@@ -21,7 +21,7 @@ func TestTheTextsAreTheStoredOnes(t *testing.T) {
 		{RequestPaused("no node is Ready", time.Minute), "no node is Ready; the demand is withdrawn for 1m0s"},
 		{BookingExpired(1, 2, time.Minute), "1 of 2 pods were not created within 1m0s; their room is released"},
 		{RetriesNote(1, 3), "; Kueue has made 1 of 3 retries (retryStrategy.backoffLimitCount)"},
-		{LastBookingExpired(3), "Kueue has not admitted it while its nodes were booked, and has made all 3 retries (retryStrategy.backoffLimitCount)"},
+		{LastBookingExpired(3), "Kueue has not admitted it while its nodes were reserved, and has made all 3 retries (retryStrategy.backoffLimitCount)"},
 	} {
 		if c.got != c.want {
 			t.Errorf("got %q, want %q", c.got, c.want)

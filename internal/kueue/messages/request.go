@@ -36,7 +36,7 @@ func RetriesNote(made, limit int32) string {
 
 // LastBookingExpired returns the message of a workload that backs off, because Kueue has no retry left for its expired booking.
 func LastBookingExpired(limit int32) string {
-	return fmt.Sprintf("Kueue has not admitted it while its nodes were booked, and has made all %d retries (retryStrategy.%s)", limit, limitField)
+	return fmt.Sprintf("Kueue has not admitted it while its nodes were reserved, and has made all %d retries (retryStrategy.%s)", limit, limitField)
 }
 
 // RanOutOfTime reports whether a message has one of the texts of this file.

@@ -92,7 +92,7 @@ func (e *entry) applyPhase() {
 	}
 	if e.phase.Collects() {
 		a.Reason = reasonCollecting
-		a.Text += "; it collects nodes as they become free"
+		a.Text += "; nodes are held for it as they become free"
 	}
 	e.estimateStart()
 	if e.topsUp && e.phase == phase.Vacating {

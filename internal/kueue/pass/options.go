@@ -150,7 +150,7 @@ func (s *flavorAssessor) assessOption(o *option, it *item, state *flavorfallback
 
 		// In a StrictFIFO queue, the workload collects the quota, too: later ones wait behind it.
 		if why := s.lacksQuota(it, state, choice); why != "" && w.StrictQueue == "" {
-			o.rejection += "; it could collect nodes there, but " + why
+			o.rejection += "; nodes could be held for it there, but " + why
 		} else {
 			o.chance = placeOf(state, choice.Name(), &o.Result).Chance()
 		}
@@ -238,7 +238,7 @@ func (o *options) lines(assigned string, to *option, whyNotTaken string) string 
 		case each.Name() == o.assigned:
 			why = assigned
 		case each == to && to.chance != collect.NoChance:
-			why = "the workload moves there to collect nodes; " + each.Text
+			why = "the workload moves there, so that nodes are held for it; " + each.Text
 		case each == to:
 			why = "the workload moves there; " + each.Text
 		case why == "" && each.Outlook == assess.LaunchFirst:

@@ -266,7 +266,7 @@ func TestDeletedNodeRevokesTheBooking(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := w.hasCondition("train", autoscalingv1.CapacityRevoked, yes, provisioning.ReasonNodesVanished)
-	if c.Message != "1 node deleted (b) before the pods were created; room for 1 of 2 pods is left" {
+	if c.Message != "1 node deleted (b) before the pods were created; capacity for 1 of 2 pods is left" {
 		t.Errorf("message %q", c.Message)
 	}
 	w.heldBy(map[string]int{})

@@ -170,7 +170,7 @@ func (o Observation) waiting() Decision {
 	requestsAreWritten := missing == 0 && !o.outdated
 	podsCanStart := o.Placement.Complete() || o.verdict.Preempts
 	if requestsAreWritten && podsCanStart && o.nodesStay() {
-		message := fmt.Sprintf("room for %s is held on %s for %s", describe.Count(o.Total, "pod"),
+		message := fmt.Sprintf("capacity for %s is held on %s for %s", describe.Count(o.Total, "pod"),
 			describe.Count(len(o.Placement.Nodes), "Ready node"), o.Terms.BookingTTL)
 		if !o.Placement.Complete() {
 			message = fmt.Sprintf("its %s can preempt enough others", describe.Count(o.Total, "pod"))
@@ -216,7 +216,7 @@ func (o Observation) progress() string {
 	there := o.Total - (o.Placement.Wanted - o.Placement.Placed)
 	s := fmt.Sprintf("Ready nodes have room for %d of %s", there, describe.Count(o.Total, "pod"))
 	if there == o.Total {
-		s += ", and the autoscaler has not acknowledged the booking yet"
+		s += ", and the autoscaler has not acknowledged its CapacityRequests yet"
 	}
 	if o.Upcoming > 0 {
 		s += fmt.Sprintf("; %s on the way", describe.Count(o.Upcoming, "node"))
@@ -234,7 +234,7 @@ func (o Observation) leftToKarpenter(since time.Time) Decision {
 		return Decision{Release: o.Owned > 0, Active: true, Again: left}
 	}
 	return o.end(autoscalingv1.BookingExpired, ReasonExpired,
-		fmt.Sprintf("the fence leaves the pods to Karpenter, and Kueue has not admitted them within %s%s", o.Terms.BookingTTL, o.retries))
+		fmt.Sprintf("an admission policy leaves the pods to Karpenter, and Kueue has not admitted them within %s%s", o.Terms.BookingTTL, o.retries))
 }
 
 func (o Observation) provisioned(since time.Time) Decision {
@@ -254,7 +254,7 @@ func (o Observation) provisioned(since time.Time) Decision {
 	}
 	if o.isRevoked() {
 		return o.end(autoscalingv1.CapacityRevoked, ReasonNodesVanished,
-			fmt.Sprintf("%s deleted (%s) before the pods were created; room for %d of %d pods is left",
+			fmt.Sprintf("%s deleted (%s) before the pods were created; capacity for %d of %d pods is left",
 				describe.Count(len(o.Vanished), "node"), shortList(o.Vanished), o.Placement.Placed, o.Placement.Wanted))
 	}
 	return Decision{Active: true, Again: left}

@@ -117,14 +117,14 @@ func TestDecide(t *testing.T) {
 				o.Placement = nodefit.Placement{Wanted: 4, Placed: 4, Nodes: []string{"a"}}
 			}),
 			conditions: []condition{accepted, {"Provisioned", "False", ReasonWaiting,
-				"Ready nodes have room for 4 of 4 pods, and the autoscaler has not acknowledged the booking yet"}},
+				"Ready nodes have room for 4 of 4 pods, and the autoscaler has not acknowledged its CapacityRequests yet"}},
 			active: true, again: 14 * time.Minute,
 		},
 		{
 			name: "provisioned when there is room for all pods",
 			in:   waiting(func(o *Observation) { o.Placement = nodefit.Placement{Wanted: 4, Placed: 4, Nodes: []string{"a", "b"}} }),
 			conditions: []condition{accepted,
-				{"Provisioned", "True", ReasonProvisioned, "room for 4 pods is held on 2 Ready nodes for 10m0s"}},
+				{"Provisioned", "True", ReasonProvisioned, "capacity for 4 pods is held on 2 Ready nodes for 10m0s"}},
 			book: true, active: true, again: 10 * time.Minute,
 		},
 		{
@@ -134,7 +134,7 @@ func TestDecide(t *testing.T) {
 				o.Placement = nodefit.Placement{Wanted: 4, Placed: 4, Nodes: []string{"a"}}
 			}),
 			conditions: []condition{accepted,
-				{"Provisioned", "True", ReasonProvisioned, "room for 4 pods is held on 1 Ready node for 10m0s"}},
+				{"Provisioned", "True", ReasonProvisioned, "capacity for 4 pods is held on 1 Ready node for 10m0s"}},
 			book: true, active: true, again: 10 * time.Minute,
 		},
 		{
@@ -213,7 +213,7 @@ func TestDecide(t *testing.T) {
 				o.Placement = nodefit.Placement{Wanted: 4, Placed: 2}
 			}),
 			conditions: []condition{{"CapacityRevoked", "True", ReasonNodesVanished,
-				"1 node deleted (b) before the pods were created; room for 2 of 4 pods is left"}},
+				"1 node deleted (b) before the pods were created; capacity for 2 of 4 pods is left"}},
 			active: true,
 		},
 		{

@@ -24,7 +24,7 @@ var (
 	})
 	ownedPods = prometheus.NewGauge(prometheus.GaugeOpts{
 		Name: "drover_kueue_provisioning_held_pods",
-		Help: "Pods for which bookings hold a CapacityRequest that no pod has taken over.",
+		Help: "CapacityRequests that were written in advance, and that no pod has taken over.",
 	})
 )
 

@@ -112,7 +112,7 @@ func (c *actor) cordon(ctx context.Context, a *drain.Action) error {
 		c.tolerateBeforeTaint(ctx, a.Node.Name)
 	}
 	if err := c.patch(ctx, a.Node, func(node *corev1.Node) { drain.MarkCordoned(node, a.Instruction.ID, c.clock.Now()) }); err != nil {
-		return fmt.Errorf("cordoning node %s for reclaim %s: %w", a.Node.Name, a.Instruction.ID, err)
+		return fmt.Errorf("cordoning node %s for removal %s: %w", a.Node.Name, a.Instruction.ID, err)
 	}
 	c.metrics.Reclaims.WithLabelValues("draining").Inc()
 	ctrl.LoggerFrom(ctx).Info("Cordoned a node, to drain it", "cause", a.Instruction.Cause, "forced", a.Instruction.Forced, "reason", a.Instruction.Reason)
@@ -126,8 +126,8 @@ func (c *actor) uncordon(ctx context.Context, a *drain.Action) error {
 	}
 	if a.Refusal == "" { // otherwise a report follows
 		c.metrics.Reclaims.WithLabelValues("withdrawn").Inc()
-		ctrl.LoggerFrom(ctx).Info("Uncordoned a node: its reclaim was withdrawn")
-		c.event(a.Node, "DrainWithdrawn", "The node is not removed: the autoscaler has withdrawn it from reclaim %s", a.Instruction.ID)
+		ctrl.LoggerFrom(ctx).Info("Uncordoned a node: its removal was withdrawn")
+		c.event(a.Node, "DrainWithdrawn", "The node is not removed: the autoscaler has withdrawn it from removal %s", a.Instruction.ID)
 	}
 	return nil
 }

@@ -110,7 +110,7 @@ func (s *stepper) work(ctx context.Context, a *drain.Action) error {
 		errors.Is(err, drain.ErrNotReady) || errors.Is(err, drain.ErrNoSurge) || errors.Is(err, drain.ErrMayPreempt):
 		ctrl.LoggerFrom(ctx).V(1).Info("A step of a drain has to wait", "node", a.Node.Name, "reason", err.Error())
 	default:
-		return reconcile.TerminalError(fmt.Errorf("node %s, reclaim %s: %w", a.Node.Name, a.Instruction.ID, err))
+		return reconcile.TerminalError(fmt.Errorf("node %s, removal %s: %w", a.Node.Name, a.Instruction.ID, err))
 	}
 	return nil
 }

@@ -45,9 +45,9 @@ func (c *actor) release(ctx context.Context, a *drain.Action) error {
 		if err := c.patchPod(ctx, pod, func(pod *corev1.Pod) { drain.MarkReleased(pod, setOwner, a.Node) }); err != nil {
 			return fmt.Errorf("releasing pod %s/%s from its ReplicaSet: %w", pod.Namespace, pod.Name, err)
 		}
-		ctrl.LoggerFrom(ctx).Info("Released a pod from its ReplicaSet, to start its successor", "pod", client.ObjectKeyFromObject(pod))
+		ctrl.LoggerFrom(ctx).Info("Released a pod from its ReplicaSet, to start its replacement pod", "pod", client.ObjectKeyFromObject(pod))
 		c.recorder.Eventf(pod.DeepCopy(), nil, corev1.EventTypeNormal, "Released", "Release",
-			"The pod is taken out of ReplicaSet %s, which starts a successor. It is evicted from node %s when that is Ready", set.Name, a.Node.Name)
+			"The pod is taken out of ReplicaSet %s, which starts a replacement pod. It is evicted from node %s when that is Ready", set.Name, a.Node.Name)
 	}
 	return nil
 }

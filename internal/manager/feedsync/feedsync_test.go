@@ -64,7 +64,7 @@ func TestAChangedVerdictGetsOneEvent(t *testing.T) {
 	saysShort := "older Warning CapacityShort: The autoscaler cannot serve 7 pods of this shape: no stock left of gpu; " +
 		"the nearest offering is gpu; the scheduler says: 0/3 nodes are available: 3 Insufficient cpu."
 	saysShorter := strings.ReplaceAll(saysShort, "7 pods", "9 pods")
-	saysFound := "older Normal CapacityFound: The autoscaler has capacity for this need (InFlight)"
+	saysFound := "older Normal CapacityFound: The autoscaler has capacity for pods of this shape (InFlight)"
 	for i, step := range []struct {
 		after   time.Duration
 		verdict fleetclient.Verdict

@@ -59,7 +59,7 @@ func (m *mirror) sync(ctx context.Context, name string, obj client.Object, want 
 		}
 		m.written.Wrote(obj)
 	case obj.GetLabels()[fleetv1alpha1.LabelManagedBy] != fleetv1alpha1.ManagedByManager:
-		ctrl.LoggerFrom(ctx).V(1).Info("An entry of the feed has no object: another client created one with its name")
+		ctrl.LoggerFrom(ctx).V(1).Info("An entry of the status stream has no object: another client created one with its name")
 		return 0, nil
 	default:
 		err = m.patch(obj, want.spec, func(patch client.Patch) error { return m.client.Patch(ctx, obj, patch) })

@@ -126,7 +126,7 @@ func (v *verdicts) announce(ctx context.Context, changed map[string]*shownVerdic
 		regarding := operator.Regarding(cr, v.clock.Now())
 		if now.State != plan.VerdictShort {
 			v.recorder.Eventf(regarding, nil, corev1.EventTypeNormal, "CapacityFound", "Plan",
-				"The autoscaler has capacity for this need (%s)", now.State)
+				"The autoscaler has capacity for pods of this shape (%s)", now.State)
 			continue
 		}
 		pods := "pods"

@@ -114,7 +114,7 @@ func (f *Feed) follow(ctx context.Context) error {
 		msg, err := stream.Recv()
 		switch {
 		case errors.Is(err, io.EOF):
-			return errors.New("the autoscaler closed the feed")
+			return errors.New("the autoscaler closed the status stream")
 		case err != nil:
 			return fmt.Errorf("receiving: %w", cmp.Or(context.Cause(ctx), err))
 		}
@@ -131,7 +131,7 @@ func (f *Feed) follow(ctx context.Context) error {
 func (f *Feed) apply(msg *fleetpb.FeedState) bool {
 	if msg.GetClusterId() != f.clusterID {
 		f.metrics.FeedStates.WithLabelValues("foreign").Inc()
-		f.outage.Log.Error(nil, "The feed sent another cluster's state; it is ignored",
+		f.outage.Log.Error(nil, "The status stream sent another cluster's state; it is ignored",
 			"cluster", msg.GetClusterId(), "want", f.clusterID)
 		return false
 	}
@@ -144,7 +144,7 @@ func (f *Feed) apply(msg *fleetpb.FeedState) bool {
 	state, problems := NewState(msg, f.Current(), f.clock.Now())
 	for _, problem := range problems {
 		f.metrics.FeedInvalid.Inc()
-		f.outage.Log.Error(problem, "Ignoring an invalid entry of the feed", "sequence", msg.GetSequence())
+		f.outage.Log.Error(problem, "Ignoring an invalid entry of the status stream", "sequence", msg.GetSequence())
 	}
 	f.position.Sequence++
 	state.SetPositions(f.position, f.Current())

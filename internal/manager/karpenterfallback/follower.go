@@ -86,7 +86,7 @@ func (f *follower) findUnserved(ctx context.Context, taken bool) (string, error)
 	state := cmp.Or(f.feed(), &fleetclient.State{})
 	switch {
 	case f.verdicts.overdue(f.env.Clock.Now(), f.asked(), state.Answered):
-		return "pending pods get neither a launch nor a verdict from drover-autoscaler; see its log, and that of drover-manager", nil
+		return "pending pods get neither a launch nor an answer from drover-autoscaler; see its log, and that of drover-manager", nil
 	case ignored:
 		return "pods of kube-scheduler are pending, and backstop.enabled or backstop.schedulerNames of drover-manager excludes them", nil
 	}

@@ -213,7 +213,7 @@ func TestPodsThatTheBackstopExcludes(t *testing.T) {
 }
 
 func TestPodsWithoutAVerdictAreUnserved(t *testing.T) {
-	const missing = "nor a verdict"
+	const missing = "nor an answer"
 	for name, test := range map[string]struct {
 		verdict *fleetpb.Verdict
 		reason  string
@@ -249,7 +249,7 @@ func TestVerdictsMayLagBehindAGrowingNeed(t *testing.T) {
 		c.expect("while it grows", 0, "")
 	}
 	c.run(patience)
-	c.expect("when the verdicts have stopped", 0, "nor a verdict")
+	c.expect("when the verdicts have stopped", 0, "nor an answer")
 	c.taken = false
 	c.run(checkPeriod)
 	c.expect("without NodePools", 0, "")

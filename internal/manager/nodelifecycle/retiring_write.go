@@ -21,7 +21,7 @@ func (s *stepper) write(ctx context.Context, out retire.Output) {
 	})
 	for i, w := range out.Nodes {
 		if s.finish(ctx, w.Node, w.Node.Name, errs[i]) == operator.Success {
-			ctrl.LoggerFrom(ctx).V(1).Info("Changed the marks of a node", "node", w.Node.Name, "retiring", w.Figures != nil)
+			ctrl.LoggerFrom(ctx).V(1).Info("Changed the taint or annotation of a scale-down candidate", "node", w.Node.Name, "retiring", w.Figures != nil)
 		}
 	}
 	errs = make([]error, len(out.Pods))
@@ -42,7 +42,8 @@ func (s *stepper) finish(ctx context.Context, object client.Object, node string,
 		s.marker.Touch(node) // the event of the newer version requests the step
 		return "conflict"
 	case ctx.Err() == nil:
-		ctrl.LoggerFrom(ctx).Error(err, "Changing the marks of a retiring node or its pod", "node", node, "object", client.ObjectKeyFromObject(object))
+		ctrl.LoggerFrom(ctx).Error(err, "Changing the taint or annotations of a scale-down candidate or its pod",
+			"node", node, "object", client.ObjectKeyFromObject(object))
 	}
 	s.marker.Refused(s.env.Clock.Now(), object.GetUID(), node)
 	return operator.Error

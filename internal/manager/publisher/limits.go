@@ -26,7 +26,7 @@ func (s *sender) showExceeded(exceeded []*podneeds.FieldError) {
 	for _, e := range exceeded {
 		fields.Insert(e.Field)
 		if !s.exceeded.Has(e.Field) {
-			s.outage.Log.Error(e, "A field of the roll-up exceeds its limit; the autoscaler gets the demand, but plans less exactly")
+			s.outage.Log.Error(e, "A field of the demand report exceeds its limit; the autoscaler gets the demand, but plans less exactly")
 		}
 	}
 	s.exceeded = fields

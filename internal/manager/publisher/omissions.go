@@ -35,7 +35,7 @@ type omissionKind struct{ reason, message string }
 
 var (
 	objectLeftOut = omissionKind{reason: "CapacityNotRequested", message: "Left out of the cluster's demand"}
-	rollUpFailed  = omissionKind{reason: "RollUpFailed", message: "The autoscaler takes no roll-ups"}
+	rollUpFailed  = omissionKind{reason: "RollUpFailed", message: "The autoscaler takes no demand reports"}
 	weightIgnored = omissionKind{reason: "InvalidEvictionWeight", message: "Ignored"}
 	gangRefused   = omissionKind{reason: "PodGroupRefused", message: "No node is launched for the pod"}
 	gangUnread    = omissionKind{reason: "PodGroupUnreadable", message: "The pod may get a node that it cannot use"}
@@ -115,7 +115,7 @@ func (d *Demand) omitted(left map[string]int) []omission {
 		}
 	}
 	for ns, cr := range first {
-		list = append(list, omission{object: cr, reason: fmt.Sprintf("namespace %s has more pods of different shapes than its share of a roll-up allows; "+
+		list = append(list, omission{object: cr, reason: fmt.Sprintf("namespace %s has more pods of different shapes than its share of a demand report allows; "+
 			"shapes with running pods are sent first, then those of higher priority", ns)})
 	}
 	return list

@@ -31,7 +31,7 @@ func (s *sender) showFailure(err error, requests []*request) {
 		return
 	}
 	if now.Sub(s.failureLoggedAt) >= unavailableAfter { // the error may have changed since the outage began
-		s.outage.Log.Error(err, "Roll-ups still fail")
+		s.outage.Log.Error(err, "Demand reports still fail")
 		s.failureLoggedAt = now
 	}
 	shown = cmp.Or(shown, unavailable)

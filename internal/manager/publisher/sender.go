@@ -121,7 +121,7 @@ func (s *sender) Start(ctx context.Context) error {
 			s.outage.Succeeded()
 			pause = s.env.Config.RollUp.Debounce.Duration
 		case s.isSuperseded(ctx, err):
-			s.outage.Log.Info("Another manager has become the leader, so this one sends no more roll-ups")
+			s.outage.Log.Info("Another manager has become the leader, so this one sends no more demand reports")
 			return nil
 		case ctx.Err() == nil:
 			s.env.Metrics.Sends.WithLabelValues(operator.Error).Inc()
@@ -191,7 +191,7 @@ func (s *sender) send(ctx context.Context) error {
 		err = cmp.Or(err, fleetclient.ErrNotAcknowledged)
 		s.showFailure(err, included)
 		s.demand.setAsked(nil)
-		return fmt.Errorf("sending roll-up %d of %d rows: %w", s.sequence, len(msg.Needs), err)
+		return fmt.Errorf("sending demand report %d of %d rows: %w", s.sequence, len(msg.Needs), err)
 	}
 	s.failures = 0
 	s.failed.announce(nil)

@@ -22,7 +22,7 @@ func (s *sender) readTerm(ctx context.Context) *fleetpb.LeaderTerm {
 	defer cancel()
 	var lease coordinationv1.Lease
 	if err := s.env.GetAPIReader().Get(ctx, types.NamespacedName{Namespace: s.env.Config.Namespace, Name: operator.LeaseName}, &lease); err != nil {
-		s.outage.Log.Info("The Lease cannot be read, so roll-ups do not say which manager leads", "reason", err.Error())
+		s.outage.Log.Info("The Lease cannot be read, so demand reports do not say which manager leads", "reason", err.Error())
 		return nil
 	}
 	return &fleetpb.LeaderTerm{LeaseUid: string(lease.UID), Transitions: ptr.Deref(lease.Spec.LeaseTransitions, 0)}

@@ -65,7 +65,7 @@ func (r *Remover) Run(ctx context.Context) error {
 		return err
 	}
 	if !found {
-		r.Log.Info("Found no manager to stop. One that runs elsewhere puts the marks back", "namespace", r.Namespace)
+		r.Log.Info("Found no manager to stop. One that runs elsewhere puts its taints and annotations back", "namespace", r.Namespace)
 	}
 	defer r.logBlockedQueues(ctx)
 	stopped := r.Clock.Now()
@@ -211,10 +211,10 @@ func (r *Remover) unmarkNode(ctx context.Context, read *corev1.Node) error {
 		return nil
 	}
 	if err := r.Client.Patch(ctx, node, changeOf(read)); err != nil {
-		return fmt.Errorf("removing the marks of node %s: %w", read.Name, err)
+		return fmt.Errorf("removing Drover's taints and annotations from node %s: %w", read.Name, err)
 	}
 	r.unmarked.Store(read.Name, nil)
-	r.Log.Info("Removed the marks of a node", "node", read.Name)
+	r.Log.Info("Removed Drover's taints and annotations from a node", "node", read.Name)
 	return nil
 }
 
@@ -226,7 +226,7 @@ func (r *Remover) unmarkPod(ctx context.Context, read *corev1.Pod) error {
 	pod := unmarkedPod(read)
 	if !equality.Semantic.DeepEqual(read, pod) {
 		if err := r.Client.Patch(ctx, pod, changeOf(read)); err != nil {
-			return fmt.Errorf("removing the marks of pod %s: %w", key, err)
+			return fmt.Errorf("undoing Drover's changes to pod %s: %w", key, err)
 		}
 	}
 	if nominatedByManager(pod) {
@@ -236,7 +236,7 @@ func (r *Remover) unmarkPod(ctx context.Context, read *corev1.Pod) error {
 			return fmt.Errorf("removing the nomination of pod %s: %w", key, err)
 		}
 	}
-	r.Log.Info("Removed the marks of a pod", "pod", key)
+	r.Log.Info("Undid Drover's changes to a pod", "pod", key)
 	return nil
 }
 

@@ -116,7 +116,7 @@ func (p *Placement) limitOf(rule Check, node *Node, need *Need, skews []*Skew) i
 	case CheckSpread:
 		return slackOn(node, skews)
 	default:
-		panic(fmt.Sprintf("the rule %b has no limit", rule))
+		panic(fmt.Sprintf("the constraint %b has no limit", rule))
 	}
 }
 

@@ -208,7 +208,7 @@ func SnapshotFromProto(in *pb.ClusterCapacityNeeds) (podneeds.Snapshot, error) {
 		}
 		known := &s.Needs[first]
 		if known.Profile.ID() != need.Profile.ID() {
-			return podneeds.Snapshot{}, fmt.Errorf("needs[%d].id: %q: row %d has the same id for another profile",
+			return podneeds.Snapshot{}, fmt.Errorf("needs[%d].id: %q: row %d has the same id for another pod shape",
 				i, need.ID, first)
 		}
 		known.Count = sum(known.Count, need.Count)

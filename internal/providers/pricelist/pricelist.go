@@ -42,7 +42,7 @@ func Text(name string) ([]byte, error) {
 
 // List is a valid price list.
 type List struct {
-	// Title is the comment with which the file starts, or else its name.
+	// Title is the comment with which the file starts, without a full stop, or else its name.
 	Title     string
 	Offerings []configv1alpha1.Offering
 	// Warnings are sentences about the parts of the file that are ignored.
@@ -115,7 +115,7 @@ func titleOf(name string, data []byte) string {
 	text, _ := decoding.Text(data) // the caller has read the same data
 	for line := range strings.FieldsFuncSeq(string(text), func(r rune) bool { return r == '\n' || r == '\r' }) {
 		if comment, commented := strings.CutPrefix(line, "#"); commented {
-			return strings.TrimSpace(comment)
+			return strings.TrimSuffix(strings.TrimSpace(comment), ".")
 		}
 		if line != "---" {
 			break

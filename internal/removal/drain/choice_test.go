@@ -183,14 +183,14 @@ func TestChoose(t *testing.T) {
 			count:      1,
 			candidates: []*Host{hosting(worker("a"), web("p1"))},
 			others:     []*Host{hosting(worker("x").Unschedulable())},
-			kept:       map[string]string{"a": "1 are closed to pods"},
+			kept:       map[string]string{"a": "1 take no new pods"},
 		},
 		{
 			rule:       "a node that is not ready takes no pods",
 			count:      1,
 			candidates: []*Host{hosting(worker("a"), web("p1"))},
 			others:     []*Host{hosting(builders.Node("x").Allocatable("cpu", "4", "pods", "10"))},
-			kept:       map[string]string{"a": "1 are closed to pods"},
+			kept:       map[string]string{"a": "1 take no new pods"},
 		},
 		{
 			rule:       "taints keep a pod away",

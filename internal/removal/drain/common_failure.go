@@ -119,7 +119,7 @@ func describeStop(stopped failureScope, failed []eviction.Workload) string {
 	if stopped.isEmpty() {
 		return ""
 	}
-	const format = "pods of %d workloads have no available successor, among them %s and %s"
+	const format = "pods of %d workloads have no available replacement pod, among them %s and %s"
 	if stopped.wholeCluster {
 		return fmt.Sprintf(format, len(failed), failed[0], failed[len(failed)-1])
 	}

@@ -44,7 +44,7 @@ func TestFailuresOfOneNamespaceStopOnlyItsOwnEvictions(t *testing.T) {
 		{"a node with pods of both stays", after(59*time.Minute, func(w *world) {
 			w.add(database("beside").Node("c"))
 			drainC(w)
-		}), "1h0m0s Kept c: pods of 3 workloads have no available successor, among them StatefulSet ns/db0 and StatefulSet ns/db1. Only..."},
+		}), "1h0m0s Kept c: pods of 3 workloads have no available replacement pod, among them StatefulSet ns/db0 and StatefulSet ns/db1. Only..."},
 		{"all drains wait while a successor of a second namespace starts", after(59*time.Minute, func(w *world) {
 			loseC(w)
 			drainD(w)
@@ -56,7 +56,7 @@ func TestFailuresOfOneNamespaceStopOnlyItsOwnEvictions(t *testing.T) {
 			loseC(w)
 			w.wait(59 * time.Minute)
 			drainD(w)
-		}), "2h0m0s Kept d: pods of 4 workloads have no available successor, among them StatefulSet ns/db0 and StatefulSet shop/c"},
+		}), "2h0m0s Kept d: pods of 4 workloads have no available replacement pod, among them StatefulSet ns/db0 and StatefulSet shop/c"},
 	})
 }
 

@@ -44,7 +44,7 @@ func loseDatabases(w *world, count int) {
 }
 
 func TestNoDrainStartsWhileTheSuccessorsOfSeveralWorkloadsFail(t *testing.T) {
-	const refused = "Kept b: pods of 3 workloads have no available successor, among them StatefulSet ns/db0 and StatefulSet ns/db1" +
+	const refused = "Kept b: pods of 3 workloads have no available replacement pod, among them StatefulSet ns/db0 and StatefulSet ns/db1" +
 		". Only nodes with Ready pods of namespace ns wait"
 	afterAnHour := func(lost int, next func(*world)) func(*world) {
 		return func(w *world) {

@@ -107,7 +107,7 @@ func TestAtADeadlineAWorkloadThatLacksAReplicaMovesOnePodAtATime(t *testing.T) {
 
 func TestAnOnlyReplicaAtItsQuotaIsReplacedAsWithRecreate(t *testing.T) {
 	const exceeded = `pods "web-1-x" is forbidden: exceeded quota: q, requested: pods=1, used: pods=1, limited: pods=1`
-	const givenUp = "1m0s Kept a: pod ns/a0 is the last Ready pod of its workload, and its ReplicaSet has created no successor..."
+	const givenUp = "1m0s Kept a: pod ns/a0 is the last Ready pod of its workload, and its ReplicaSet has created no replacement pod..."
 	play := func(why removal.Removal, failure, used string) func(*world) {
 		return func(w *world) {
 			d := withDeployment(w, 1)
@@ -124,7 +124,7 @@ func TestAnOnlyReplicaAtItsQuotaIsReplacedAsWithRecreate(t *testing.T) {
 	check(t, []rule{
 		{"in a replacement", play(replaced, exceeded, "1"), "30s evict a a0"},
 		{"not in a saving", play(surplus, exceeded, "1"),
-			"30s Kept a: pod ns/a0 is the last Ready pod of its workload, and no successor can start first: a ResourceQuota allows no further pod"},
+			"30s Kept a: pod ns/a0 is the last Ready pod of its workload, and no replacement pod can start first: a ResourceQuota allows no further pod"},
 		{"not if the quota would refuse the successor even then", play(replaced, exceeded, "2"), givenUp},
 		{"not if a policy refuses the successor", play(replaced, `pods "web-1-x" is forbidden: violates PodSecurity`, "1"), givenUp},
 	})

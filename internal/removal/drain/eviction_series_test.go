@@ -58,7 +58,7 @@ func TestFurtherEvictionsWaitForASuccessor(t *testing.T) {
 			w.starting("x0")
 			w.wait(26 * time.Hour)
 			w.only("cordon", "evict", "pause")
-		}, "0s cordon a a0; 0s evict a a0; 35s pause web: the successor of an evicted pod is not available"},
+		}, "0s cordon a a0; 0s evict a a0; 35s pause web: the replacement of an evicted pod is not available"},
 		{"then the budget sets the pace", func(w *world) {
 			firstEvicted(w)
 			w.starting("x0")

@@ -96,7 +96,7 @@ func (s *step) explainStall(dr *nodeDrain, batch evictionBatch) string {
 		return dr.evictErr.Error()
 	case !evictionFailed && batch.podAwaitingSuccessor != nil:
 		waited := s.now.Sub(dr.lastProgressAt).Truncate(deadline)
-		return fmt.Sprintf("%s, and no successor became Ready within %s", whyItAwaitsSuccessor(batch.podAwaitingSuccessor), waited)
+		return fmt.Sprintf("%s, and no replacement pod became Ready within %s", whyItAwaitsSuccessor(batch.podAwaitingSuccessor), waited)
 	case !evictionFailed && len(batch.pausedPods) > 0:
 		return batch.pausedPods[0].String()
 	case !evictionFailed && batch.heldBackPod != nil:

@@ -32,7 +32,7 @@ func TestTaintsMayLagBehindTheConditionReady(t *testing.T) {
 		{"a Ready node still has the taint", target(ready, time.Second, corev1.TaintNodeNotReady, noSchedule), drained},
 		{"a node is reachable again", target(ready, time.Second, corev1.TaintNodeUnreachable, noExecute), drained},
 		{"nothing removes the taint", target(ready, time.Minute, corev1.TaintNodeNotReady, noSchedule), kept + "1 have taints..."},
-		{"a node is not Ready", target(notReady, time.Second, corev1.TaintNodeNotReady, noExecute), kept + "1 are closed to pods"},
+		{"a node is not Ready", target(notReady, time.Second, corev1.TaintNodeNotReady, noExecute), kept + "1 take no new pods"},
 		{"a Ready node is under pressure", target(ready, time.Second, corev1.TaintNodeDiskPressure, noSchedule), kept + "1 have taints..."},
 	})
 }

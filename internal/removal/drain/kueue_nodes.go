@@ -37,7 +37,7 @@ func (b *batchBuilder) narrowedWidthReason(pod *corev1.Pod, siblings []*corev1.P
 	if !rules.Narrows(before, w.widthOf(placed)) {
 		return ""
 	}
-	return fmt.Sprintf("the successor of pod %s has got a node that would leave its workload in fewer zones or on one node", nameOf(pod))
+	return fmt.Sprintf("the replacement of pod %s has got a node that would leave its workload in fewer zones or on one node", nameOf(pod))
 }
 
 // widthOf returns in how many zones and on how many nodes these bound pods run.

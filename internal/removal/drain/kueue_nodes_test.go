@@ -26,7 +26,7 @@ func TestASavingChecksTheNodeThatKueueHasGivenToASuccessor(t *testing.T) {
 		w.wait(10 * time.Second)
 		w.onlyMoves()
 	}
-	const kept = "Kept a: the successor of pod ns/a0 has got a node that would leave its workload in fewer zones or on one node"
+	const kept = "Kept a: the replacement of pod ns/a0 has got a node that would leave its workload in fewer zones or on one node"
 	check(t, []rule{
 		{"the pod stays if its successor joins the other replica", func(w *world) {
 			onTwoNodes(w)

@@ -40,7 +40,7 @@ func (w *world) admit(name string) { w.add(deployed(name).AdmittedAlone().Placed
 func (w *world) onlyMoves() { w.only("release", "restore", "evict", "Kept") }
 
 func TestAPodOfKueueWaitsForItsSuccessor(t *testing.T) {
-	const losesQuota = "would lose its quota in Kueue, and no successor can start first: "
+	const losesQuota = "would lose its quota in Kueue, and no replacement pod can start first: "
 	check(t, []rule{
 		{"one pod at a time, until the successor is Ready", func(w *world) {
 			inQueue(w, 2)
@@ -77,7 +77,7 @@ func TestAPodOfKueueWaitsForItsSuccessor(t *testing.T) {
 			w.send(reclaim("r", replaced, 1, "a"))
 			w.wait(5 * time.Minute)
 			w.onlyMoves()
-		}, "0s release a a0; 30s restore a a0; 1m0s Kept a: pod ns/a0 would lose its quota in Kueue, and its ReplicaSet has created no successor..."},
+		}, "0s release a a0; 30s restore a a0; 1m0s Kept a: pod ns/a0 would lose its quota in Kueue, and its ReplicaSet has created no replacement pod..."},
 		{"a pod that is not Ready waits until the successor has a node", func(w *world) {
 			inQueue(w, 1)
 			w.pods["a0"].Status.Conditions = nil
@@ -176,7 +176,7 @@ func TestAtADeadlineAPodOfKueueLeavesWithoutASuccessor(t *testing.T) {
 			w.wait(10 * time.Second)
 			w.onlyMoves()
 		}, "0s release a a0; 2m0s evict a a0; 3m5s release a a1"},
-		{"at once, if no successor can start first", func(w *world) {
+		{"at once, if no replacement pod can start first", func(w *world) {
 			inQueue(w, 2).Spec.Strategy.Type = appsv1.RecreateDeploymentStrategyType
 			w.send(atDeadline("r", "a"))
 			w.onlyMoves()
@@ -262,7 +262,7 @@ func TestAJobThatKueueHasPlacedStaysUntilADeadline(t *testing.T) {
 			instruction := reclaim("r", replaced, 1, "a")
 			instruction.SparesJobs = true
 			w.send(instruction)
-		}, "0s Kept a: pod ns/p runs to completion, and Kueue may not run its successor"},
+		}, "0s Kept a: pod ns/p runs to completion, and Kueue may not run its replacement pod"},
 		{"and then leaves", func(w *world) {
 			placed(w, "Job")
 			w.send(atDeadline("r", "a"))

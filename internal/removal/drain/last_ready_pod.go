@@ -95,7 +95,7 @@ func (b *batchBuilder) requestSuccessor(pod *corev1.Pod) {
 	}
 	b.workloads.step.requeueAt(waitingSince.Add(podCreationTimeout)) // at that time, the restorer gives the pod back to its ReplicaSet
 	if b.workloads.step.reachedOrRequeue(waitingSince.Add(noSuccessorTimeout)) {
-		b.batch.refusal = whyItAwaitsSuccessor(pod) + ", and its ReplicaSet has created no successor: a quota or an admission policy may forbid one"
+		b.batch.refusal = whyItAwaitsSuccessor(pod) + ", and its ReplicaSet has created no replacement pod: a quota or an admission policy may forbid one"
 	}
 }
 
@@ -113,7 +113,7 @@ func whyItAwaitsSuccessor(pod *corev1.Pod) string {
 // if neither this pod nor an earlier one has caused the drain to be abandoned.
 func (b *batchBuilder) acceptDowntimeOrGiveUp(pod *corev1.Pod, reason string) (mayEvict bool) {
 	if b.drain.instruction.Obeys(removal.Stay) && !eviction.Of(pod).AllowsDowntime {
-		b.batch.refusal = fmt.Sprintf("pod %s is the last Ready pod of its workload, and no successor can start first: %s", nameOf(pod), reason)
+		b.batch.refusal = fmt.Sprintf("pod %s is the last Ready pod of its workload, and no replacement pod can start first: %s", nameOf(pod), reason)
 	}
 	return b.batch.refusal == ""
 }

@@ -47,5 +47,5 @@ func (h *Host) idleVolumeRefusal(sourceHost *simulatedHost) string {
 	if _, isTarget := sourceHost.instruction.Targets[h.Machine]; isTarget && sourceHost.instruction.AtDeadline {
 		return ""
 	}
-	return "keep their room for the pod of a local volume"
+	return "keep their free capacity for the pod of a local volume"
 }

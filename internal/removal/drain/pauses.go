@@ -15,7 +15,7 @@ import (
 // These are reasons to pause the evictions of a workload.
 const (
 	reasonReplicasMissing      = string(eviction.ShortOfReplicas)
-	reasonSuccessorUnavailable = "the successor of an evicted pod is not available"
+	reasonSuccessorUnavailable = "the replacement of an evicted pod is not available"
 	reasonNewPodsFail          = string(eviction.ShortOfNewPods)
 )
 

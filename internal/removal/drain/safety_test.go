@@ -91,7 +91,7 @@ func TestAnEvictedPodHasAPlace(t *testing.T) {
 			w.nodes["x"].Spec.Unschedulable = true
 			w.wait(15 * time.Minute)
 			w.skipDryRuns()
-		}, "0s cordon a a0; 0s Draining a; 0s evict a a0; 15m0s uncordon a; 15m0s Kept a: pod ns/a1 fits on no other node: 1 are closed to pods"},
+		}, "0s cordon a a0; 0s Draining a; 0s evict a a0; 15m0s uncordon a; 15m0s Kept a: pod ns/a1 fits on no other node: 1 take no new pods"},
 	})
 }
 

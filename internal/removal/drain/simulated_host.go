@@ -56,7 +56,7 @@ func (h *simulatedHost) fitRefusal(sourceHost *simulatedHost, pod *Resident) str
 // slotsFor returns how many such pods fit on the host. The number is valid only if there is no fitRefusal.
 func (h *simulatedHost) slotsFor(sourceHost *simulatedHost, pod *Resident) (slots int32, refusal string) {
 	if h.closedInSimulation {
-		return 0, "are closed to pods"
+		return 0, "take no new pods"
 	}
 	slots, refusal = h.node.Fits(&pod.Pod)
 	if refusal != "" {

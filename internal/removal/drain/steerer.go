@@ -115,7 +115,7 @@ func (st *steerer) keepReason(node string) string {
 	for _, podName := range slices.Sorted(maps.Keys(st.activeByPod)) {
 		destinationSlots := st.activeByPod[podName].destinationSlots
 		if len(destinationSlots) == 1 && destinationSlots[node] > 0 {
-			return "the successor of pod " + podName + " needs it to keep its spread"
+			return "the replacement of pod " + podName + " needs it to keep its spread"
 		}
 	}
 	return ""

@@ -193,13 +193,13 @@ func TestAnOnlyReplicaIsReleased(t *testing.T) {
 			releasing(w, replaced)
 			w.add(replica("new").Node("x"))
 			w.wait(61 * time.Minute)
-		}, `1h0m0s uncordon a; 1h0m0s Kept a: pod ns/a1 is the last Ready pod of its workload, and no successor became Ready within 1h0m0s;
+		}, `1h0m0s uncordon a; 1h0m0s Kept a: pod ns/a1 is the last Ready pod of its workload, and no replacement pod became Ready within 1h0m0s;
 			1h0m0s restore a a1`},
 		{"and restored sooner if its successor gets no node", func(w *world) {
 			releasing(w, replaced)
 			w.add(replica("new"))
 			w.wait(16 * time.Minute)
-		}, `15m0s uncordon a; 15m0s Kept a: pod ns/a1 is the last Ready pod of its workload, and no successor became Ready within 15m0s;
+		}, `15m0s uncordon a; 15m0s Kept a: pod ns/a1 is the last Ready pod of its workload, and no replacement pod became Ready within 15m0s;
 			15m0s restore a a1`},
 		{"and restored if no successor is created", func(w *world) {
 			releasing(w, surplus)
@@ -228,7 +228,7 @@ func TestASpreadEndsTheWaitForASuccessorOnlyNearTheDeadline(t *testing.T) {
 		zone = corev1.LabelTopologyZone
 		host = corev1.LabelHostname
 	)
-	const givenUp = "15m0s uncordon a; 15m0s Kept a: pod ns/a1 is the last Ready pod of its workload, and no successor became Ready within 15m0s; " +
+	const givenUp = "15m0s uncordon a; 15m0s Kept a: pod ns/a1 is the last Ready pod of its workload, and no replacement pod became Ready within 15m0s; " +
 		"15m0s restore a a1"
 	pending := func(w *world, key, reason string) {
 		serving(w, ready(replica("a1")).Spread(key, 1, corev1.DoNotSchedule))
@@ -266,7 +266,7 @@ func TestASpreadEndsTheWaitForASuccessorOnlyNearTheDeadline(t *testing.T) {
 }
 
 func TestPodsThatStayUnlessTheNodeHasToGo(t *testing.T) {
-	const last = "pod ns/a1 is the last Ready pod of its workload, and no successor can start first: "
+	const last = "pod ns/a1 is the last Ready pod of its workload, and no replacement pod can start first: "
 	recreate := eviction.Cluster{Deployment: func(string, string) *appsv1.Deployment {
 		return &appsv1.Deployment{Spec: appsv1.DeploymentSpec{Strategy: appsv1.DeploymentStrategy{Type: appsv1.RecreateDeploymentStrategyType}}}
 	}}

@@ -204,7 +204,7 @@ func (c *checker) granted(r *Record) {
 	}
 	for vn := range r.VNs.All() {
 		if o, ok := c.owners[vn]; ok && o.session != r.Session {
-			c.violated(I1, "Virtual Node %d is given to %s while %s has it", vn, r.Session, o.session)
+			c.violated(I1, "shard %d is given to %s while %s has it", vn, r.Session, o.session)
 		}
 		c.owners[vn] = ownership{session: r.Session, since: r.At}
 		for o := range c.inVN[vn] {
@@ -232,7 +232,7 @@ func (c *checker) released(r *Record) {
 	s.kept = s.kept.Minus(r.VNs)
 	for o, run := range c.running {
 		if run.session == r.Session && r.VNs.Has(c.vnOf(o)) {
-			c.violated(I1, "%s has released Virtual Node %d while it reconciles %s", r.Session, c.vnOf(o), o)
+			c.violated(I1, "%s has released shard %d while it reconciles %s", r.Session, c.vnOf(o), o)
 		}
 	}
 }
@@ -278,9 +278,9 @@ func (c *checker) mustOwn(r *Record, what string) {
 	case c.ended[r.Session]:
 		c.violated(I1, "%s %s after its session has ended", r.Session, what)
 	case owner != r.Session && owner == "":
-		c.violated(I1, "%s %s in Virtual Node %d, which nobody owns", r.Session, what, r.VN)
+		c.violated(I1, "%s %s in shard %d, which nobody owns", r.Session, what, r.VN)
 	case owner != r.Session:
-		c.violated(I1, "%s %s in Virtual Node %d, which %s owns", r.Session, what, r.VN, owner)
+		c.violated(I1, "%s %s in shard %d, which %s owns", r.Session, what, r.VN, owner)
 	}
 }
 
@@ -320,9 +320,9 @@ func (c *checker) read(r *Record) {
 	case r.FromServer && s.created < start:
 		c.violated(I3, "%s is told by the server that %s does not exist", r.Session, o)
 	case !r.FromServer && owner.session == r.Session && s.created <= c.knownSince(r, s.vn, owner.since):
-		c.violated(I3, "%s does not find %s, which was there before it listed Virtual Node %d", r.Session, o, s.vn)
+		c.violated(I3, "%s does not find %s, which was there before it listed shard %d", r.Session, o, s.vn)
 	case !r.FromServer && owner.session != r.Session && s.created < start:
-		c.violated(I3, "%s does not find %s in a cache of Virtual Node %d, which it does not own", r.Session, o, s.vn)
+		c.violated(I3, "%s does not find %s in a cache of shard %d, which it does not own", r.Session, o, s.vn)
 	}
 }
 

@@ -17,7 +17,7 @@ func (c *checker) wrote(r *Record) {
 	}
 	transfers := s.isTransfer(r)
 	if s.exists && s.vn != r.VN && !transfers {
-		c.violated(I5, "the Virtual Node of %s was changed from %d to %d", o, s.vn, r.VN)
+		c.violated(I5, "the shard of %s was changed from %d to %d", o, s.vn, r.VN)
 	}
 	switch {
 	case transfers:
@@ -124,7 +124,7 @@ func (c *checker) overdueOne(o object, due, now time.Duration) {
 func (c *checker) listed(r *Record) {
 	s := c.sessionOf(r.Session)
 	if again := s.kept.Minus(s.excused[r.Resource]).Intersect(r.VNs); !again.Empty() && !c.ended[r.Session] {
-		c.violated(I6, "%s lists %s again for Virtual Nodes %v, which it has kept", r.Session, r.Resource, again)
+		c.violated(I6, "%s lists %s again for shards %v, which it has kept", r.Session, r.Resource, again)
 	}
 	c.forget(r.Session, r.Resource, r.VNs)
 	s.excused[r.Resource] = s.excused[r.Resource].Minus(r.VNs)

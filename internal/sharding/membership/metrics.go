@@ -12,14 +12,14 @@ import (
 // The metrics of all members of the process, with the labels group and member.
 var (
 	epochs = gauge("epoch", "Epoch of the slice that the member acts on.")
-	owned  = gauge("owned_virtual_nodes", "Virtual Nodes that the member owns.")
-	served = gauge("served_virtual_nodes", "Virtual Nodes that the member owns and whose caches are complete.")
-	moving = gauge("moving_virtual_nodes", "Virtual Nodes that are incoming or draining.")
+	owned  = gauge("owned_virtual_nodes", "Shards that the member owns.")
+	served = gauge("served_virtual_nodes", "Shards that the member owns and whose caches are complete.")
+	moving = gauge("moving_virtual_nodes", "Shards that are incoming or draining.")
 	leases = gauge("lease_held", "1 while the member holds its Lease.")
 
 	barriers = prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name:    "drover_sharded_barrier_seconds",
-		Help:    "Time from the grant of Virtual Nodes until their caches are complete.",
+		Help:    "Time from the grant of shards until their caches are complete.",
 		Buckets: []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10},
 	}, labels)
 

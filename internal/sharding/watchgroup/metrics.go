@@ -45,15 +45,15 @@ var gauges = []struct {
 }{
 	{desc: gauge("members", "Members that hold their Lease."), value: number(func(s *lbv1alpha1.WatchGroupStatus) int32 { return s.Members })},
 	{desc: gauge("epoch", "The last change of any slice."), value: number(func(s *lbv1alpha1.WatchGroupStatus) int64 { return s.Epoch })},
-	{desc: gauge("owned_virtual_nodes", "Virtual Nodes that have an owner."),
+	{desc: gauge("owned_virtual_nodes", "Shards that have an owner."),
 		value: number(func(s *lbv1alpha1.WatchGroupStatus) int32 { return s.Owned })},
-	{desc: gauge("moving_virtual_nodes", "Virtual Nodes that are moving to another member."),
+	{desc: gauge("moving_virtual_nodes", "Shards that are moving to another member."),
 		value: number(func(s *lbv1alpha1.WatchGroupStatus) int32 { return s.Moving })},
-	{desc: gauge("unowned_virtual_nodes", "Virtual Nodes that have no owner."),
+	{desc: gauge("unowned_virtual_nodes", "Shards that have no owner."),
 		value: number(func(s *lbv1alpha1.WatchGroupStatus) int32 { return s.Unowned })},
-	{desc: gauge("unowned_objects", "Objects whose Virtual Nodes have no owner."),
+	{desc: gauge("unowned_objects", "Objects whose shards have no owner."),
 		value: number(func(s *lbv1alpha1.WatchGroupStatus) int32 { return s.UnownedObjects })},
-	{desc: gauge("unowned_seconds", "For how long some Virtual Node has had no owner; 0 if all have one, and before the first member."),
+	{desc: gauge("unowned_seconds", "For how long some shard has had no owner; 0 if all have one, and before the first member."),
 		value: func(s *lbv1alpha1.WatchGroupStatus, now time.Time) float64 {
 			c := meta.FindStatusCondition(s.Conditions, lbv1alpha1.ConditionUnowned)
 			if c == nil || c.Status != metav1.ConditionTrue || c.Reason == lbv1alpha1.ReasonWaitingForFirstMember {

@@ -134,7 +134,7 @@ func step(ctx context.Context, in *observer, out *sliceWriter) (*view, error) {
 		if len(writes) == 0 {
 			return v, nil
 		}
-		log.FromContext(ctx).V(1).Info("Moving Virtual Nodes", "writes", len(writes), "epoch", writes[0].Slice.Epoch)
+		log.FromContext(ctx).V(1).Info("Moving shards", "writes", len(writes), "epoch", writes[0].Slice.Epoch)
 		err = out.apply(ctx, v, writes)
 		switch {
 		case errors.Is(err, errUnknown):

@@ -147,7 +147,7 @@ func refuse(g *lbv1alpha1.WatchGroup, accepted map[schema.GroupResource]scheme) 
 	for i, res := range g.Spec.Resources {
 		if s, ok := accepted[res.GroupResource()]; ok && s.buckets.V != buckets.V {
 			return &refusal{reason: lbv1alpha1.ReasonConflict, message: fmt.Sprintf(
-				"spec.resources[%d]: WatchGroup %s also has %s, with virtualNodes %d instead of %d: an object has one Virtual Node",
+				"spec.resources[%d]: WatchGroup %s also has %s, with virtualNodes %d instead of %d: an object has one shard",
 				i, s.group, res.GroupResource(), s.buckets.V, buckets.V)}
 		}
 	}

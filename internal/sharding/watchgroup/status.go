@@ -108,7 +108,7 @@ func (r *reporter) report(ctx context.Context, group *lbv1alpha1.WatchGroup, t *
 			setProblem(group, s, lbv1alpha1.ConditionMoving, lbv1alpha1.ReasonSettled, "")
 		} else {
 			setProblem(group, s, lbv1alpha1.ConditionMoving, lbv1alpha1.ReasonHandoff,
-				fmt.Sprintf("%d Virtual Nodes move to another member", sum.moving.Len()))
+				fmt.Sprintf("%d shards move to another member", sum.moving.Len()))
 		}
 		r.reportObjects(group, s)
 		r.reportPolicy(group, s)
@@ -138,7 +138,7 @@ func reportUnowned(group *lbv1alpha1.WatchGroup, s *lbv1alpha1.WatchGroupStatus,
 		setProblem(group, s, lbv1alpha1.ConditionUnowned, lbv1alpha1.ReasonNoMembers, "no member holds a Lease")
 	default:
 		setProblem(group, s, lbv1alpha1.ConditionUnowned, lbv1alpha1.ReasonHandoff,
-			fmt.Sprintf("%d Virtual Nodes wait for an owner", sum.unowned.Len()))
+			fmt.Sprintf("%d shards wait for an owner", sum.unowned.Len()))
 	}
 }
 

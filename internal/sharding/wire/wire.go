@@ -134,7 +134,7 @@ func ShardRanges(spec lbv1alpha1.WatchGroupSpec) (sharding.HashRanges, bool, err
 	case spec.OptIn != "" && spec.OptIn != lbv1alpha1.OptInAll:
 		return ranges, false, fmt.Errorf("spec.optIn: %q %s, which selects every object", spec.OptIn, with)
 	case spec.Assignment != lbv1alpha1.AssignmentBalanced:
-		return ranges, false, fmt.Errorf("spec.assignment: %q %s, as it scatters Virtual Nodes over more ranges than a selector "+
+		return ranges, false, fmt.Errorf("spec.assignment: %q %s, as it scatters shards over more ranges than a selector "+
 			"may have", spec.Assignment, with)
 	case spec.ShardKey == lbv1alpha1.ShardKeyUID && len(spec.Resources) != 1:
 		return ranges, false, fmt.Errorf("spec.resources: %d resources do not go with spec.shardKey UID, as a parent and its "+

@@ -63,7 +63,7 @@ func (h *History) levels(title string, unit float64, name string, value, bound f
 		{Class: "line", Name: name, Path: p.line(h.series(func(in interval) float64 { return value(in).mean }))},
 	}
 	if bound != nil {
-		shapes = append(shapes, shape{Class: "line bound", Name: "lower bound", Path: p.line(bounds)})
+		shapes = append(shapes, shape{Class: "line bound", Name: "lowest possible", Path: p.line(bounds)})
 	}
 	return p.chart(title, "the mean of each "+short(h.step), shapes...)
 }

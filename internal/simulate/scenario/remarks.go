@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/drover-sh/drover/internal/base/decoding"
 )
 
 // maxSubjects is how many objects a remark names.
@@ -25,7 +27,7 @@ func (r remarks) add(sentence string, subjects ...string) {
 // addCounts adds a sentence with the number of objects of each kind, if there are any.
 func (r remarks) addCounts(sentence string, kinds map[string]int) {
 	if len(kinds) > 0 {
-		r.add(sentence + ": " + counted(kinds))
+		r.add(sentence + ": " + decoding.DescribeCounts(kinds))
 	}
 }
 
@@ -41,12 +43,4 @@ func (r remarks) lines() (lines []string) {
 		lines = append(lines, line+".")
 	}
 	return lines
-}
-
-func counted(kinds map[string]int) string {
-	var parts []string
-	for _, kind := range slices.Sorted(maps.Keys(kinds)) {
-		parts = append(parts, fmt.Sprint(kinds[kind], " ", kind))
-	}
-	return strings.Join(parts, ", ")
 }

@@ -22,6 +22,7 @@ import (
 	utilerrors "k8s.io/apimachinery/pkg/util/errors"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	"github.com/drover-sh/drover/internal/base/decoding"
 	"github.com/drover-sh/drover/internal/base/terminal"
 )
 
@@ -101,7 +102,7 @@ func Convert(in *Objects, prices Prices) (*File, error) {
 		c.remarks.add("No workload has replicas, and DaemonSets alone get no node")
 	}
 	c.keepOthers()
-	f := &File{origins: map[string]string{}, Remarks: []string{"Workloads: " + counted(kindsOf(workloads)) + "."}}
+	f := &File{origins: map[string]string{}, Remarks: []string{"Workloads: " + decoding.DescribeCounts(kindsOf(workloads)) + "."}}
 	karpenter := c.nodePools(prices, workloads, f.origins)
 	if karpenter != nil {
 		f.sections = append(f.sections, fields{"karpenter": karpenter})
@@ -210,9 +211,18 @@ func (f *File) Explain(err error) error {
 		message := e.Error()
 		for path, origin := range f.origins {
 			if rest, has := strings.CutPrefix(message, path); has {
-				errs[i] = fmt.Errorf("%s: %s", origin, strings.TrimLeft(rest, ".: "))
+				errs[i] = fmt.Errorf("%s: %s", origin, withoutObject(strings.TrimLeft(rest, ".: "), origin))
 			}
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// withoutObject removes the kind and name from the start of a message about a whole object, if its origin ends with them already.
+func withoutObject(message, origin string) string {
+	object, detail, found := strings.Cut(strings.TrimPrefix(message, "Invalid value: "), ": ")
+	if found && strings.HasSuffix(origin, ": "+object) {
+		return detail
+	}
+	return message
 }

@@ -67,7 +67,7 @@ func (c *converter) templateOf(w *workload) corev1.PodTemplateSpec {
 		c.remarks.add("The nodeName of a template is ignored", owner.String())
 	}
 	if spec.Resources == nil && !slices.ContainsFunc(spec.Containers, hasResources) {
-		c.remarks.add("Warning: pods without requests take almost no room, so the price may be too low", owner.String())
+		c.remarks.add("Warning: pods without requests take almost no capacity, so the price may be too low", owner.String())
 	}
 	return corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: template.Labels, Annotations: c.annotationsOf(owner, template)}, Spec: spec}
 }

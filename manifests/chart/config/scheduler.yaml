@@ -27,7 +27,7 @@ profiles:
       - name: SharedNodes # respects the nominations of other schedulers
     postFilter:
       enabled:
-      - name: SharedNodes # before DefaultPreemption: ends preemption for a pod whose room another scheduler's pods have taken
+      - name: SharedNodes # before DefaultPreemption: ends preemption for a pod whose capacity another scheduler's pods have taken
       - name: CapacityRequest # after DefaultPreemption: runs if preemption does not help, or if the pod waits for a new node instead
   pluginConfig:
   - name: CapacityRequest
@@ -50,7 +50,7 @@ profiles:
       kind: PlannedNodesArgs
       capacityNamespace: fleet-system
       reservationTime: 1m
-  # Pods prefer nodes with many pods, so that others become empty and can be reclaimed. The replicas of a service are still spread.
+  # Pods prefer nodes with many pods, so that others become empty and can be removed. The replicas of a service are still spread.
   - name: NodeResourcesFit
     args:
       scoringStrategy:

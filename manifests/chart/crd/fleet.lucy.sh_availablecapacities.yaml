@@ -45,8 +45,8 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: AvailableCapacity is an eventually consistent hint that nodes
-          could be provisioned. The admission check for Kueue uses it.
+        description: AvailableCapacity is an eventually consistent estimate of the
+          nodes that could be provisioned. The admission check for Kueue uses it.
         properties:
           apiVersion:
             description: |-
@@ -67,7 +67,7 @@ spec:
             type: object
           spec:
             description: AvailableCapacitySpec describes nodes that could be provisioned.
-              It is a hint, not a reservation.
+              It is an estimate, not a reservation.
             properties:
               availability:
                 description: Availability is the confidence in AvailableCount.
@@ -316,11 +316,11 @@ spec:
             - resources
             type: object
           status:
-            description: AvailableCapacityStatus has the age of the hint.
+            description: AvailableCapacityStatus has the age of the estimate.
             properties:
               observedTime:
                 description: ObservedTime is when the autoscaler last confirmed the
-                  hint.
+                  estimate.
                 format: date-time
                 type: string
               terminating:

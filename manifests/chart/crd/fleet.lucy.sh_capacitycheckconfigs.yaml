@@ -125,8 +125,9 @@ spec:
                   rule: self != 'None'
               mode:
                 default: Hint
-                description: Mode is Hint, which admits a workload when room or stock
-                  for it is certain, or Provision, which launches its nodes first.
+                description: Mode is Hint, which admits a workload when free capacity
+                  or stock for it is certain, or Provision, which launches its nodes
+                  first.
                 enum:
                 - Hint
                 - Provision

@@ -213,8 +213,8 @@ spec:
                 type: object
               exclusions:
                 description: Exclusions are the new nodes that the scheduler rejects
-                  for a rule that the other fields do not express. They are not launched
-                  for the pod.
+                  for a constraint that the other fields do not express. They are
+                  not launched for the pod.
                 items:
                   description: Exclusion describes new nodes that the scheduler's
                     filters reject.

@@ -75,8 +75,8 @@ spec:
                   format: int32
                   type: integer
                 description: |-
-                  Plan has the number of pods for which the node is provisioned, by need. The key is the id of the need: a row of the roll-up, with equal
-                  pods. The scheduler plugin PlannedNodes reserves the node's room for them.
+                  Plan has the number of pods for which the node is provisioned, by pod shape. The key is the id of the shape: a row of the demand report, with equal
+                  pods. The scheduler plugin PlannedNodes reserves the node's capacity for them.
                 maxProperties: 1024
                 type: object
               position:

@@ -61,7 +61,7 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          VirtualNodeSlice has the Virtual Nodes of one member of a WatchGroup. The coordinator writes the spec, and the member the status. Each
+          VirtualNodeSlice has the shards (Virtual Nodes) of one member of a WatchGroup. The coordinator writes the spec, and the member the status. Each
           write fails if the object has changed since it was read.
         properties:
           apiVersion:
@@ -82,8 +82,8 @@ spec:
           metadata:
             type: object
           spec:
-            description: VirtualNodeSliceSpec has the Virtual Nodes of one session
-              of a member. The coordinator writes it.
+            description: VirtualNodeSliceSpec has the shards of one session of a member.
+              The coordinator writes it.
             properties:
               claim:
                 description: Claim identifies the coordinator that has written the
@@ -94,15 +94,15 @@ spec:
                 description: Counts are the sizes of the sets, for kubectl get.
                 properties:
                   draining:
-                    description: Draining is the number of Virtual Nodes in spec.draining.
+                    description: Draining is the number of shards in spec.draining.
                     format: int32
                     type: integer
                   incoming:
-                    description: Incoming is the number of Virtual Nodes in spec.incoming.
+                    description: Incoming is the number of shards in spec.incoming.
                     format: int32
                     type: integer
                   owned:
-                    description: Owned is the number of Virtual Nodes in spec.owned.
+                    description: Owned is the number of shards in spec.owned.
                     format: int32
                     type: integer
                 required:
@@ -111,12 +111,11 @@ spec:
                 - owned
                 type: object
               draining:
-                description: Draining has the Virtual Nodes that the member has to
-                  release. It starts no new reconcile there, and finishes the running
-                  ones.
+                description: Draining has the shards that the member has to release.
+                  It starts no new reconcile there, and finishes the running ones.
                 items:
-                  description: Order has Virtual Nodes that the member has to list,
-                    or to drain. The epoch identifies it.
+                  description: Order has shards that the member has to list, or to
+                    drain. The epoch identifies it.
                   properties:
                     epoch:
                       description: Epoch is the epoch in which the coordinator gave
@@ -125,8 +124,8 @@ spec:
                       type: integer
                     virtualNodes:
                       description: |-
-                        VirtualNodeSet is a set of Virtual Nodes as ascending ranges, for example "0-4,7". With Balanced assignment it takes a few bytes, and at
-                        most 300 kB: for every second one of 100,000 Virtual Nodes.
+                        VirtualNodeSet is a set of shards as ascending ranges, for example "0-4,7". With Balanced assignment it takes a few bytes, and at
+                        most 300 kB: for every second one of 100,000 shards.
                       maxLength: 600000
                       pattern: ^([0-9]+(-[0-9]+)?(,[0-9]+(-[0-9]+)?)*)?$
                       type: string
@@ -144,9 +143,9 @@ spec:
                 type: integer
               grants:
                 description: Grants have the versions that must be in the member's
-                  cache before it starts to reconcile new Virtual Nodes of Owned.
+                  cache before it starts to reconcile new shards of Owned.
                 items:
-                  description: Grant makes a member the owner of some Virtual Nodes.
+                  description: Grant makes a member the owner of some shards.
                   properties:
                     epoch:
                       description: Epoch is the epoch in which the member became the
@@ -168,8 +167,8 @@ spec:
                       type: object
                     virtualNodes:
                       description: |-
-                        VirtualNodeSet is a set of Virtual Nodes as ascending ranges, for example "0-4,7". With Balanced assignment it takes a few bytes, and at
-                        most 300 kB: for every second one of 100,000 Virtual Nodes.
+                        VirtualNodeSet is a set of shards as ascending ranges, for example "0-4,7". With Balanced assignment it takes a few bytes, and at
+                        most 300 kB: for every second one of 100,000 shards.
                       maxLength: 600000
                       pattern: ^([0-9]+(-[0-9]+)?(,[0-9]+(-[0-9]+)?)*)?$
                       type: string
@@ -181,11 +180,11 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               incoming:
-                description: Incoming has the Virtual Nodes that the member will own
-                  soon. It lists and watches their objects already.
+                description: Incoming has the shards that the member will own soon.
+                  It lists and watches their objects already.
                 items:
-                  description: Order has Virtual Nodes that the member has to list,
-                    or to drain. The epoch identifies it.
+                  description: Order has shards that the member has to list, or to
+                    drain. The epoch identifies it.
                   properties:
                     epoch:
                       description: Epoch is the epoch in which the coordinator gave
@@ -194,8 +193,8 @@ spec:
                       type: integer
                     virtualNodes:
                       description: |-
-                        VirtualNodeSet is a set of Virtual Nodes as ascending ranges, for example "0-4,7". With Balanced assignment it takes a few bytes, and at
-                        most 300 kB: for every second one of 100,000 Virtual Nodes.
+                        VirtualNodeSet is a set of shards as ascending ranges, for example "0-4,7". With Balanced assignment it takes a few bytes, and at
+                        most 300 kB: for every second one of 100,000 shards.
                       maxLength: 600000
                       pattern: ^([0-9]+(-[0-9]+)?(,[0-9]+(-[0-9]+)?)*)?$
                       type: string
@@ -213,8 +212,7 @@ spec:
                 minLength: 1
                 type: string
               owned:
-                description: Owned has the Virtual Nodes whose objects the member
-                  reconciles.
+                description: Owned has the shards whose objects the member reconciles.
                 maxLength: 600000
                 pattern: ^([0-9]+(-[0-9]+)?(,[0-9]+(-[0-9]+)?)*)?$
                 type: string
@@ -254,13 +252,13 @@ spec:
                 type: integer
               leaving:
                 description: 'Leaving is set by a member that is about to stop: its
-                  Virtual Nodes move to other members.'
+                  shards move to other members.'
                 type: boolean
               released:
-                description: Released has the Virtual Nodes of spec.draining in which
-                  the member has finished all reconciles.
+                description: Released has the shards of spec.draining in which the
+                  member has finished all reconciles.
                 items:
-                  description: Release has Virtual Nodes in which the member has finished
+                  description: Release has shards in which the member has finished
                     all reconciles, and starts no new ones.
                   properties:
                     epoch:
@@ -282,8 +280,8 @@ spec:
                       type: object
                     virtualNodes:
                       description: |-
-                        VirtualNodeSet is a set of Virtual Nodes as ascending ranges, for example "0-4,7". With Balanced assignment it takes a few bytes, and at
-                        most 300 kB: for every second one of 100,000 Virtual Nodes.
+                        VirtualNodeSet is a set of shards as ascending ranges, for example "0-4,7". With Balanced assignment it takes a few bytes, and at
+                        most 300 kB: for every second one of 100,000 shards.
                       maxLength: 600000
                       pattern: ^([0-9]+(-[0-9]+)?(,[0-9]+(-[0-9]+)?)*)?$
                       type: string
@@ -317,8 +315,8 @@ spec:
                 description: Warm has the orders of spec.incoming whose objects are
                   in the member's caches.
                 items:
-                  description: Order has Virtual Nodes that the member has to list,
-                    or to drain. The epoch identifies it.
+                  description: Order has shards that the member has to list, or to
+                    drain. The epoch identifies it.
                   properties:
                     epoch:
                       description: Epoch is the epoch in which the coordinator gave
@@ -327,8 +325,8 @@ spec:
                       type: integer
                     virtualNodes:
                       description: |-
-                        VirtualNodeSet is a set of Virtual Nodes as ascending ranges, for example "0-4,7". With Balanced assignment it takes a few bytes, and at
-                        most 300 kB: for every second one of 100,000 Virtual Nodes.
+                        VirtualNodeSet is a set of shards as ascending ranges, for example "0-4,7". With Balanced assignment it takes a few bytes, and at
+                        most 300 kB: for every second one of 100,000 shards.
                       maxLength: 600000
                       pattern: ^([0-9]+(-[0-9]+)?(,[0-9]+(-[0-9]+)?)*)?$
                       type: string

@@ -101,22 +101,22 @@ spec:
             properties:
               assignment:
                 default: Balanced
-                description: Assignment maps Virtual Nodes to members.
+                description: Assignment maps shards to members.
                 enum:
                 - Balanced
                 - ConsistentHash
                 type: string
               handoff:
                 default: Exclusive
-                description: Handoff is how Virtual Nodes move to another member.
+                description: Handoff is how shards move to another member.
                 enum:
                 - Exclusive
                 - Eventual
                 type: string
               hash:
                 default: CRC32
-                description: Hash maps an object's hash key to its Virtual Node. It
-                  is immutable. Selector ShardRange ignores it.
+                description: Hash maps an object's hash key to its shard. It is immutable.
+                  Selector ShardRange ignores it.
                 enum:
                 - CRC32
                 type: string
@@ -184,8 +184,8 @@ spec:
               newcomerGrace:
                 default: 10s
                 description: |-
-                  NewcomerGrace is how long a new member gets only Virtual Nodes without an owner. So in a rolling update, each
-                  Virtual Node moves once.
+                  NewcomerGrace is how long a new member gets only shards without an owner. So in a rolling update, each
+                  shard moves once.
                 type: string
                 x-kubernetes-validations:
                 - message: must not be negative
@@ -203,7 +203,7 @@ spec:
                 type: string
               resources:
                 description: |-
-                  Resources are those that the members reconcile, and those that they own. An object has one Virtual Node, so
+                  Resources are those that the members reconcile, and those that they own. An object has one shard, so
                   groups with selector Labels that share a resource must have the same virtualNodes and hash. Without resources,
                   no object is labelled, and members divide keys that they compute.
                 items:
@@ -246,7 +246,7 @@ spec:
               returnGrace:
                 default: 0s
                 description: |-
-                  ReturnGrace is how long a stopped member keeps its Virtual Nodes, as it may return with the same name, like in
+                  ReturnGrace is how long a stopped member keeps its shards, as it may return with the same name, like in
                   a StatefulSet. Their objects are not reconciled meanwhile. With 0s, they move to other members at once.
                 type: string
                 x-kubernetes-validations:
@@ -255,7 +255,7 @@ spec:
               selector:
                 default: Labels
                 description: |-
-                  Selector is how members select the objects of their Virtual Nodes. It is immutable. With ShardRange, a Virtual Node is a range
+                  Selector is how members select the objects of their shards. It is immutable. With ShardRange, a shard is a range
                   of the API server's hash, all objects of the resources take part, and none is labelled. If the API server's feature gate
                   ShardedListAndWatch is off, each member receives all objects, and drops those that it does not own.
                 enum:
@@ -264,7 +264,7 @@ spec:
                 type: string
               shardKey:
                 description: |-
-                  ShardKey is the field that selector ShardRange hashes. It is immutable. With Namespace, objects are in the same Virtual Node as
+                  ShardKey is the field that selector ShardRange hashes. It is immutable. With Namespace, objects are in the same shard as
                   their owner; all resources have to be namespaced. UID is for a single resource whose objects own no objects of the group.
                 enum:
                 - UID
@@ -273,7 +273,7 @@ spec:
               virtualNodes:
                 default: 1000
                 description: |-
-                  VirtualNodes is the number of partitions of the objects. It is immutable. With at least ten for each member, no member has
+                  VirtualNodes is the number of shards into which the objects are divided. It is immutable. With at least ten for each member, no member has
                   more than 1.1 times the mean.
                 format: int32
                 maximum: 100000
@@ -424,8 +424,7 @@ spec:
                 type: integer
               moving:
                 default: 0
-                description: Moving is how many Virtual Nodes are moving to another
-                  member.
+                description: Moving is how many shards are moving to another member.
                 format: int32
                 type: integer
               observedGeneration:
@@ -439,13 +438,13 @@ spec:
                 type: string
               owned:
                 default: 0
-                description: Owned is how many Virtual Nodes have an owner, including
-                  those that are about to move.
+                description: Owned is how many shards have an owner, including those
+                  that are about to move.
                 format: int32
                 type: integer
               transferableResources:
                 description: |-
-                  TransferableResources are the resources whose objects members may transfer to the Virtual Node of their parent, such as
+                  TransferableResources are the resources whose objects members may transfer to the shard of their parent, such as
                   "replicasets.apps". These are the resources that no other group labels: its members could be working on the object.
                 items:
                   type: string
@@ -459,13 +458,13 @@ spec:
                 type: integer
               unowned:
                 default: 0
-                description: Unowned is how many Virtual Nodes have no owner.
+                description: Unowned is how many shards have no owner.
                 format: int32
                 type: integer
               unownedObjects:
                 default: 0
                 description: |-
-                  UnownedObjects is how many objects are in Virtual Nodes without an owner. They are counted after the Virtual Nodes have had no owner
+                  UnownedObjects is how many objects are in shards without an owner. They are counted after the shards have had no owner
                   for ten seconds.
                 format: int32
                 type: integer

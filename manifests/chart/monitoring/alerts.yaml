@@ -17,7 +17,7 @@ groups:
     annotations:
       summary: The API server cannot reach the scheduler's webhook for bindings.
       description: >-
-        Two schedulers can bind pods into the same room, and the kubelet then fails one of them. Check that the Secret drover-scheduler-tls
+        Two schedulers can bind pods into the same free capacity, and the kubelet then fails one of them. Check that the Secret drover-scheduler-tls
         exists, and that the control plane can connect to the scheduler's pods. Or set scheduler.bindingWebhook=false.
       runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverbindingwebhookunreachable
 - name: drover-manager
@@ -28,7 +28,7 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: The autoscaler does not receive the current demand of the cluster.
-      description: No roll-up with current data has reached the autoscaler for 3 minutes. Pods that need new nodes stay pending.
+      description: No demand report with current data has reached the autoscaler for 3 minutes. Pods that need new nodes stay pending.
       runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverdemandnotsent
   - alert: DroverFellBack
     expr: max by (nodepool) (drover_nodepool_fallback) > 0
@@ -36,7 +36,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: Karpenter launches the nodes of a NodePool that Drover has taken over.
-      description: NodePool {{ $labels.nodepool }} has fallen back. Its pods get nodes, but the nodes with Drover's marks are not consolidated.
+      description: NodePool {{ $labels.nodepool }} has fallen back. Its pods get nodes, but the nodes that Drover has taken over are not consolidated.
       runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverfellback
   - alert: DroverPodsWithoutRequest
     expr: max by (treatment) (drover_rollup_pods_without_request{treatment!="counted"}) > 0
@@ -51,8 +51,8 @@ groups:
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: The manager does not receive the feed of the autoscaler.
-      description: Nodes are still launched, but UpcomingNodes, AvailableCapacity and verdicts are old, and no node is reclaimed.
+      summary: The manager does not receive the status stream of the autoscaler.
+      description: Nodes are still launched, but UpcomingNodes, AvailableCapacity and the autoscaler's results are old, and no node is removed.
       runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverfeeddisconnected
   - alert: DroverCertificateExpires
     expr: min by (certificate) (drover_rollup_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
@@ -75,8 +75,8 @@ groups:
     for: 10m
     labels: {severity: warning}
     annotations:
-      summary: Demand is left out of the roll-up.
-      description: '{{ $value }} objects are invalid, or of namespaces that exceed their share of the roll-up. No nodes are launched for them.'
+      summary: Pods are left out of the demand report.
+      description: '{{ $value }} objects are invalid, or of namespaces that exceed their share of the demand report. No nodes are launched for them.'
       runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverobjectsleftout
   - alert: DroverEvictionsRefused
     expr: sum(increase(drover_rollup_evictions_total{result="refused"}[30m])) > 0
@@ -152,7 +152,7 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: A cluster has stopped sending its demand.
-      description: Cluster {{ $labels.cluster }} sends no roll-ups. It keeps its nodes and gets no new ones.
+      description: Cluster {{ $labels.cluster }} sends no demand reports. It keeps its nodes and gets no new ones.
       runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverclustersilent
   - alert: DroverClusterUnreachable
     expr: max by (cluster) (drover_autoscaler_cluster_unreachable) == 1
@@ -217,8 +217,8 @@ groups:
     for: 5m
     labels: {severity: critical}
     annotations:
-      summary: Evicted pods of several workloads have no successors.
-      description: In cluster {{ $labels.cluster }}, savings and replacements are stopped until new pods become Ready, in one namespace or in all.
+      summary: Evicted pods of several workloads have no replacement pods.
+      description: In cluster {{ $labels.cluster }}, consolidations and node replacements are stopped until new pods become Ready, in one namespace or in all.
       runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverdrainsstopped
   - alert: DroverDemandRefused
     expr: sum(increase(drover_autoscaler_rollups_total{result=~"refused|invalid"}[2m])) > 0
@@ -226,7 +226,7 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: The autoscaler refuses a manager's demand.
-      description: Two managers have the same cluster ID, or one sends invalid roll-ups. The refused one gets no nodes.
+      description: Two managers have the same cluster ID, or one sends invalid demand reports. The refused one gets no nodes.
       runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverdemandrefused
   - alert: DroverStateNotStored
     expr: increase(drover_autoscaler_store_errors_total[5m]) > 0
@@ -234,7 +234,7 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: The autoscaler cannot write its state.
-      description: Writes to the state store have failed for 5 minutes. Roll-ups of these clusters are refused.
+      description: Writes to the state store have failed for 5 minutes. Demand reports of these clusters are refused.
       runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverstatenotstored
   - alert: DroverStateCorrupt
     expr: max by (cluster) (drover_autoscaler_cluster_state_corrupt) == 1
@@ -252,7 +252,7 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: Objects of a WatchGroup are not reconciled.
-      description: Virtual Nodes of WatchGroup {{ $labels.namespace }}/{{ $labels.group }} have had no owner for {{ $value | humanizeDuration }}.
+      description: Shards of WatchGroup {{ $labels.namespace }}/{{ $labels.group }} have had no owner for {{ $value | humanizeDuration }}.
       runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverobjectsunowned
   - alert: DroverCertificateExpires
     expr: min by (certificate) (drover_watchgroup_certificate_expiry_timestamp_seconds) - time() < 14 * 86400

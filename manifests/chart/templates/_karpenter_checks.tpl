@@ -11,7 +11,7 @@
 {{- if and .Release.IsUpgrade (or $takesOver (not .Values.manager.enabled)) (not (include "drover.nodePools" .)) ($apis.Has "karpenter.sh/v1/NodePool") }}
 {{- range (lookup "karpenter.sh/v1" "NodePool" "" "").items }}
 {{- if or (hasKey (default dict .metadata.annotations) "fleet.lucy.sh/taken-over") (hasKey (default dict .spec.limits) "fleet.lucy.sh/taken-over") }}
-{{- fail (printf "karpenter.nodePools.enabled: must be true while NodePool %[1]s is taken over: its Nodes would keep Drover's marks. First run: kubectl label nodepool %[1]s fleet.lucy.sh/managed=false --overwrite. After a rollback, run instead: drover-autoscaler give-back" .metadata.name) }}
+{{- fail (printf "karpenter.nodePools.enabled: must be true while NodePool %[1]s is taken over: its Nodes would keep Drover's labels and annotations. First run: kubectl label nodepool %[1]s fleet.lucy.sh/managed=false --overwrite. After a rollback, run instead: drover-autoscaler give-back" .metadata.name) }}
 {{- end }}
 {{- end }}
 {{- end }}
@@ -79,11 +79,11 @@
 {{- if include "drover.fence" . }}
 {{- $override := "If Karpenter has no NodePools, or taints and selectors keep the pods apart, set karpenter.fence=false" }}
 {{- if include "drover.before136" . }}
-{{- fail (printf "karpenter.fence: needs MutatingAdmissionPolicy of Kubernetes 1.36, and the cluster has %s. Without the fence, pods would get nodes from both Drover and Karpenter. To do without it, %s. %s" .Capabilities.KubeVersion.Version $instead $override) }}
+{{- fail (printf "karpenter.fence: needs MutatingAdmissionPolicy of Kubernetes 1.36, and the cluster has %s. Without that policy, pods would get nodes from both Drover and Karpenter. To do without it, %s. %s" .Capabilities.KubeVersion.Version $instead $override) }}
 {{- end }}
 {{- $backstop := default dict (include "drover.config" (list . "manager") | fromYaml).backstop }}
 {{- if and .Values.manager.enabled (dig "enabled" true $backstop) (ne (join "," $backstop.schedulerNames) "drover-scheduler") }}
-{{- fail (printf "manager.config.backstop.schedulerNames: %v: must be [drover-scheduler] where karpenter.fence is true: the fence keeps pods of other schedulers off Drover's nodes, and Karpenter launches nodes for them, too. For these pods, %s. %s" $backstop.schedulerNames $instead $override) }}
+{{- fail (printf "manager.config.backstop.schedulerNames: %v: must be [drover-scheduler] where karpenter.fence is true: that admission policy keeps pods of other schedulers off Drover's nodes, and Karpenter launches nodes for them, too. For these pods, %s. %s" $backstop.schedulerNames $instead $override) }}
 {{- end }}
 {{- if not .Values.scheduler.enabled }}
 {{- fail (printf "scheduler.enabled: must be true where karpenter.fence is true: only pods of drover-scheduler may run on Drover's nodes. For pods of kube-scheduler, %s. %s" $instead $override) }}

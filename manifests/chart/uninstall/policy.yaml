@@ -33,7 +33,7 @@ spec:
       [dyn(oldObject.spec), dyn(object.spec)].all(s, s.all(k, k in ['taints', 'unschedulable'] || dyn(oldObject.spec)[?k] == dyn(object.spec)[?k])) &&
       object.metadata.?finalizers == oldObject.metadata.?finalizers &&
       object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences
-    message: the Job may only remove the manager's marks from a node
+    message: the Job may only remove the manager's taints, labels and annotations from a node
     reason: Forbidden
   - expression: >-
       object.spec.?taints.orValue([]).all(t, t in oldObject.spec.?taints.orValue([])) &&
@@ -94,7 +94,7 @@ spec:
       object.spec == oldObject.spec &&
       object.metadata.?labels == oldObject.metadata.?labels &&
       object.metadata.?finalizers == oldObject.metadata.?finalizers
-    message: the Job may only remove the manager's marks from a pod
+    message: the Job may only remove the manager's annotations and nomination from a pod
     reason: Forbidden
   - expression: >-
       variables.ownersBefore == variables.ownersAfter ||

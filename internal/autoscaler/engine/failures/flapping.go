@@ -131,7 +131,7 @@ func (u *Flapping) Launched(now time.Time, l plan.Launch) {
 	f.level = min(f.level, maxFlapping)
 	f.raisedAt = now
 	f.reclaimed = false
-	u.Note("", fmt.Sprintf("a machine of %s in %s was reclaimed and is needed again although no need has grown: from now on a "+
+	u.Note("", fmt.Sprintf("a machine of %s in %s was removed and is needed again although the demand has not grown: from now on a "+
 		"machine there has to be surplus for %s", at.Offering, at.Domain, u.Delay(at)))
 }
 

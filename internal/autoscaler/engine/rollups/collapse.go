@@ -45,7 +45,7 @@ func (h *demandHistory) collapsed(now time.Time, hold time.Duration, fraction fl
 	peak := h.past[0].pods
 	again = h.past[0].end.Add(hold)
 	if float64(h.current) < (1-fraction)*float64(peak) || (h.current == 0 && peak > 0) {
-		return fmt.Sprintf("the demand fell from %d to %d pods; reclaim is held until %s",
+		return fmt.Sprintf("the demand fell from %d to %d pods; no node is removed until %s",
 			peak, h.current, again.UTC().Format(time.TimeOnly)), again
 	}
 	return "", time.Time{}

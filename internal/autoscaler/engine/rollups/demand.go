@@ -205,7 +205,7 @@ func (d *Demand) Heard(now time.Time, r *RollUp) {
 	d.HeardAt = now
 	if d.Silent {
 		d.Silent = false
-		d.Note("", "roll-ups are received again")
+		d.Note("", "demand reports are received again")
 		d.SchedulePublish()
 		d.Wake(now)
 	}
@@ -217,7 +217,7 @@ func (d *Demand) FallsSilent(now time.Time) bool {
 		return false
 	}
 	d.Silent = true
-	d.Note("", fmt.Sprintf("silent: no roll-up for %s; its machines stay", d.Policy.SilentAfter))
+	d.Note("", fmt.Sprintf("silent: no demand report for %s; its machines stay", d.Policy.SilentAfter))
 	d.SchedulePublish()
 	return true
 }

@@ -14,7 +14,7 @@ import (
 var ErrOtherSender = errors.New("another manager with this cluster ID is served")
 
 // errLate is the error of a roll-up that a later one of its sender has overtaken.
-var errLate = errors.New("the roll-up is late")
+var errLate = errors.New("the demand report is late")
 
 // maxSessions bounds the sessions of each list.
 const maxSessions = 16
@@ -89,7 +89,7 @@ func (s *Sessions) refusal(now time.Time, r, last *RollUp, silent bool) error {
 
 func (s *Sessions) refuse(r *RollUp, err error) {
 	if _, noted := s.refused[r.Session]; !noted {
-		s.Note("", "a roll-up is refused: "+err.Error())
+		s.Note("", "a demand report is refused: "+err.Error())
 		if len(s.refused) >= 2*maxSessions {
 			clear(s.refused)
 		}

@@ -91,7 +91,7 @@ func (d *Demand) updateSuccessors(now time.Time, next *fleetpb.Successors) {
 		d.SchedulePublish()
 	}
 	if next.GetStopReason() != last.GetStopReason() {
-		d.Note("", "savings and replacements "+stopText(next.GetStopReason()))
+		d.Note("", "consolidations and node replacements "+stopText(next.GetStopReason()))
 	}
 	isStopped := next.GetStopReason() != "" || last.GetStopReason() != ""
 	sameMachines := maps.Equal(last.GetKept(), next.GetKept()) && slices.Equal(last.GetWithReleasedPods(), next.GetWithReleasedPods())
