@@ -24,8 +24,9 @@ func readBackoffs(p *placer) {
 		}
 	}
 	for _, backoff := range p.in.SchedulingBackoffs {
-		if need := p.ByID[backoff.Need]; need != nil &&
-			(backoff.Offering == "" || p.PoolByName(model.PoolName{OfferingName: backoff.Offering, Domain: backoff.Domain}) != nil) {
+		need := p.ByID[backoff.Need]
+		poolIsGone := backoff.Offering != "" && p.PoolByName(model.PoolName{OfferingName: backoff.Offering, Domain: backoff.Domain}) == nil
+		if need != nil && !poolIsGone {
 			p.addBackoff(need, backoff)
 		}
 	}
@@ -116,7 +117,7 @@ func podsAwaitingNodes(p *model.Placement) (awaited []int32, skewed []bool) {
 			case need.Pending == 0 || open == 0:
 			case node.Settled():
 				skewed[need.Index] = skewed[need.Index] || (need.HasHardSpread() && open == count.Pods)
-			case !node.Active() && need.Unit.IsGang(), need.Unit.MinCount > 0 && !p.HasRunningPods(need.Unit): // the other members cannot start before these
+			case gangWaitsFor(p, need.Unit, node):
 				for _, member := range need.Unit.Needs {
 					awaited[member.Index] = member.Pending
 				}
@@ -131,6 +132,14 @@ func podsAwaitingNodes(p *model.Placement) (awaited []int32, skewed []bool) {
 		}
 	}
 	return awaited, skewed
+}
+
+// gangWaitsFor reports whether the unit's other members cannot start before those on a node that is not settled.
+func gangWaitsFor(p *model.Placement, unit *model.Unit, node *model.Node) bool {
+	if unit.IsGang() && !node.Active() {
+		return true
+	}
+	return unit.MinCount > 0 && !p.HasRunningPods(unit)
 }
 
 // learnBackoffs adds and returns back-offs for the pools of the machines that the scheduler has left unused.

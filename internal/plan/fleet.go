@@ -188,15 +188,7 @@ func (c *Cluster) participant() *Participant {
 func (f *fleet) useRemainingStock() (changed bool) {
 	left := f.remainingStock()
 	for i, c := range f.clusters {
-		short := slices.ContainsFunc(f.plans[i].Verdicts, func(v Verdict) bool { return v.Short > 0 })
-		again := false
-		for at := range f.shares[i] {
-			again = again || (short && left[at] > 0)
-		}
-		for _, l := range f.clusters[i].unreserved(f.plans[i].Launches) {
-			again = again || left[c.stockOf(l.at())] < 0
-		}
-		if !again {
+		if !f.exceedsStock(i, left) && !f.couldUseMore(i, left) {
 			continue
 		}
 		f.plans[i] = Plan{} // its launches return to the stock
@@ -207,6 +199,24 @@ func (f *fleet) useRemainingStock() (changed bool) {
 	}
 	return changed
 }
+
+// exceedsStock reports whether the plan of cluster i launches in a pool in which all plans together want too many machines.
+func (f *fleet) exceedsStock(i int, left map[model.PoolName]int64) bool {
+	c := f.clusters[i]
+	return slices.ContainsFunc(c.unreserved(f.plans[i].Launches), func(l Launch) bool { return left[c.stockOf(l.at())] < 0 })
+}
+
+// couldUseMore reports whether cluster i has pods without a place, although machines are left in a pool of which it got only a share.
+func (f *fleet) couldUseMore(i int, left map[model.PoolName]int64) bool {
+	for pool := range f.shares[i] {
+		if left[pool] > 0 {
+			return slices.ContainsFunc(f.plans[i].Verdicts, isShort)
+		}
+	}
+	return false
+}
+
+func isShort(v Verdict) bool { return v.Short > 0 }
 
 // withStock returns the offerings with a different stock in the listed pools.
 func withStock(offerings []capacity.Offering, stock map[model.PoolName]int64) []capacity.Offering {

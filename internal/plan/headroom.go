@@ -44,24 +44,27 @@ func (p *planner) withdrawHeadroom() {
 	if len(idle) == 0 || len(short) == 0 || len(p.LimitsLeft) == 0 {
 		return
 	}
-	missing := p.beyondLimits(short, idle)
+	excess := p.beyondLimits(short, idle)
 	hadHeadroom := map[*model.Node]bool{}
 	for _, entry := range p.lastHeadroom {
 		hadHeadroom[entry.Node] = true
 	}
+	// Machines that had no headroom are given up first, and then the most expensive ones.
 	slices.SortStableFunc(idle, func(a, b *model.Node) int {
 		return cmp.Or(mathutil.TrueFirst(!hadHeadroom[a], !hadHeadroom[b]), cmp.Compare(b.Cost, a.Cost))
 	})
 	for _, node := range idle {
-		helps := false
-		for j := range missing {
-			helps = helps || (missing[j] > mathutil.Tiny && p.in.Limits[j].returned(node.Pool) > 0)
+		freesExceededLimit := false
+		for j := range excess {
+			if excess[j] > mathutil.Tiny && p.in.Limits[j].returned(node.Pool) > 0 {
+				freesExceededLimit = true
+			}
 		}
-		if !helps {
+		if !freesExceededLimit {
 			continue
 		}
-		for j := range missing {
-			missing[j] -= p.in.Limits[j].returned(node.Pool)
+		for j := range excess {
+			excess[j] -= p.in.Limits[j].returned(node.Pool)
 		}
 		model.Assign(p.Placement, &node.NoHeadroom, true)
 		model.Assign(p.Placement, &p.NoNewHeadroom, true)

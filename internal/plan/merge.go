@@ -152,6 +152,7 @@ func (c *consolidation) mergesByRegrouping(maxMoves int32, always bool) (found [
 		merges, betterKept := c.regroup(set)
 		found = append(found, merges...)
 		candidates = slices.DeleteFunc(candidates, func(node model.SortedNode) bool { return slices.Contains(betterKept, node.Node) })
+		// The next set is half as large, or only lacks the machines that are better kept.
 		size = len(set) / 2
 		if len(betterKept) > 0 {
 			size = len(set) - len(betterKept)

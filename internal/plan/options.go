@@ -83,6 +83,7 @@ func (p *placer) classOptionsOf(shape *model.Shape, need *model.Need, filter mod
 
 // launchesSingly reports whether each new node for pods of the need changes where their rules allow the next one.
 func launchesSingly(need *model.Need) bool {
-	return slices.ContainsFunc(need.AntiAffinities, func(r model.Rule) bool { return r.MatchesSelf && r.Key != model.HostnameKey }) ||
-		slices.ContainsFunc(need.Affinities, func(r model.Rule) bool { return r.Key == model.HostnameKey && r.MatchesSelf })
+	excludesDomain := func(r model.Rule) bool { return r.MatchesSelf && r.Key != model.HostnameKey }
+	requiresSameNode := func(r model.Rule) bool { return r.MatchesSelf && r.Key == model.HostnameKey }
+	return slices.ContainsFunc(need.AntiAffinities, excludesDomain) || slices.ContainsFunc(need.Affinities, requiresSameNode)
 }

@@ -49,8 +49,9 @@ func limitsOf(in *Cluster) []model.Limit {
 
 // hasTried reports whether the scheduler has had a node for pods of a need.
 func (c *Cluster) hasTried(need string) bool {
-	return slices.ContainsFunc(c.SchedulingBackoffs, func(backoff SchedulingBackoff) bool { return backoff.Need == need }) ||
-		slices.ContainsFunc(c.Machines, func(m Machine) bool { return m.Settled && m.Assignment.Pods[need] > 0 })
+	isForNeed := func(backoff SchedulingBackoff) bool { return backoff.Need == need }
+	hadRoom := func(m Machine) bool { return m.Settled && m.Assignment.Pods[need] > 0 }
+	return slices.ContainsFunc(c.SchedulingBackoffs, isForNeed) || slices.ContainsFunc(c.Machines, hadRoom)
 }
 
 var machineStates = map[MachineState]model.MachineState{MachineActive: model.StateActive, MachineInFlight: model.StateInFlight,

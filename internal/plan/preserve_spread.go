@@ -161,7 +161,8 @@ func (r spreadRoom) markNeeded(need *model.Need, needed map[*model.Node]bool) {
 			running[node.Zone] += node.Machine.Running[need.ID]
 		}
 	}
-	var zones, zonesWithRoom []int
+	// completeZones need no further node. zonesWithRoom have at least one node with room.
+	var completeZones, zonesWithRoom []int
 	nodes := 0
 	for i, node := range r.usable {
 		if r.has[i] != need && model.FitCount(r.free[i], need) == 0 {
@@ -170,8 +171,8 @@ func (r spreadRoom) markNeeded(need *model.Need, needed map[*model.Node]bool) {
 		if !need.SpreadRules.Nodes && r.retiring.includes(node) && r.has[i] != need {
 			continue // a service without a rule keeps its own nodes, and gets no others
 		}
-		widens := nodes < 2 || (need.SpreadRules.Zones && !slices.Contains(zones, node.Zone))
-		if !widens || !node.Shape.AcceptsPods(need) {
+		addsSpread := nodes < 2 || (need.SpreadRules.Zones && !slices.Contains(completeZones, node.Zone))
+		if !addsSpread || !node.Shape.AcceptsPods(need) {
 			continue
 		}
 		if r.retiring.includes(node) {
@@ -181,12 +182,12 @@ func (r spreadRoom) markNeeded(need *model.Need, needed map[*model.Node]bool) {
 		room := model.FitCount(r.free[i], need) > 0 || (node.Machine.RunningKnown && node.PodsOf(need) > node.Machine.Running[need.ID])
 		if room && !node.Leaving && !node.Unschedulable() {
 			if running[node.Zone] > 1 || slices.Contains(zonesWithRoom, node.Zone) {
-				zones = model.AppendUnique(zones, node.Zone)
+				completeZones = model.AppendUnique(completeZones, node.Zone)
 			}
 			zonesWithRoom = model.AppendUnique(zonesWithRoom, node.Zone)
 			nodes++
 		}
-		if nodes >= 2 && (!need.SpreadRules.Zones || len(zones) == r.zones.Len()) {
+		if nodes >= 2 && (!need.SpreadRules.Zones || len(completeZones) == r.zones.Len()) {
 			return
 		}
 	}

@@ -15,27 +15,8 @@ import (
 func (p *planner) placeInOneDomain(unit *model.Unit) {
 	domains := p.sharedDomains(unit)
 	keys := join(unit.SameDomain, " and ", func(r capacity.Requirement) string { return r.Key })
-	if at, members := p.MainDomain(unit); members > 0 {
-		filter, known := domains[at]
-		placed := p.Placed(unit)
-		enough := p.Placed(unit) >= unit.MinPods()
-		if known {
-			placed, enough = p.placeAtLeast(unit, unit.MinPods(), filter, nil)
-		}
-		if enough {
-			if placed < unit.Total && !p.moveGroupWithoutMinimum(unit, domains) {
-				p.explain(unit, fmt.Sprintf("%s has no more room and the members have to share one %s", nameOf(filter), keys))
-			}
-			return
-		}
-		if !p.GiveUpGang(unit) {
-			if p.moveReservedGang(unit, domains) {
-				return
-			}
-			p.explain(unit, fmt.Sprintf("needs %d members in one %s; some run in %s, which has room for %d", unit.MinPods(), keys, nameOf(filter),
-				p.in.round(placed)))
-			return
-		}
+	if p.placeInCurrentDomain(unit, domains, keys) {
+		return
 	}
 	best := p.bestDomain(unit, domains)
 	if best.placed > 0 && best.placed >= unit.MinPods() {
@@ -51,6 +32,35 @@ func (p *planner) placeInOneDomain(unit *model.Unit) {
 	for _, need := range unit.Needs {
 		p.reasons[need.Index].nearest = best.offering
 	}
+}
+
+// placeInCurrentDomain handles a unit whose members have places in a domain already. It returns false if the unit has no places afterwards, so that
+// the caller has to choose a domain. keys names the topology keys for a verdict.
+func (p *planner) placeInCurrentDomain(unit *model.Unit, domains map[string]model.NodeFilter, keys string) bool {
+	current, members := p.MainDomain(unit)
+	if members <= 0 {
+		return false
+	}
+	filter, known := domains[current]
+	placed := p.Placed(unit)
+	enough := placed >= unit.MinPods()
+	if known {
+		placed, enough = p.placeAtLeast(unit, unit.MinPods(), filter, nil)
+	}
+	if enough {
+		if placed < unit.Total && !p.moveGroupWithoutMinimum(unit, domains) {
+			p.explain(unit, fmt.Sprintf("%s has no more room and the members have to share one %s", nameOf(filter), keys))
+		}
+		return true
+	}
+	if p.GiveUpGang(unit) {
+		return false
+	}
+	if !p.moveReservedGang(unit, domains) {
+		p.explain(unit, fmt.Sprintf("needs %d members in one %s; some run in %s, which has room for %d", unit.MinPods(), keys, nameOf(filter),
+			p.in.round(placed)))
+	}
+	return true
 }
 
 // moveGroupWithoutMinimum moves a group without a minimum, of which no member runs, to a domain with room for more of it. The first

@@ -118,6 +118,7 @@ func (sp *spreadPlacer) addPools(wanted int32, cheapestFirst bool) {
 	}
 	sp.Visits -= len(sp.Shortlist)
 	sp.listOptions(sp.need, wanted, sp.within, sp.perNewNode(wanted))
+	// The cells are compared by the cost of the nodes for an even share of the pods.
 	share := wanted
 	for _, s := range sp.byDomain {
 		share = mathutil.CeilDiv(share, max(2, s.MinDomains))
@@ -126,7 +127,8 @@ func (sp *spreadPlacer) addPools(wanted int32, cheapestFirst bool) {
 		c := sp.cell(o.pool.Shape)
 		cost := sp.PriceFor(o.cost, o.pool.Shape, model.PodCount{Need: sp.need}) * float64(mathutil.CeilDiv(share, o.podsPerNode))
 		rank := sp.need.LaunchRank(o.pool)
-		if c.stock == 0 || cmp.Or(cmp.Compare(c.rank, rank), cmp.Compare(c.tier, o.pool.Tier), cmp.Compare(cost, c.cost)) < 0 {
+		isBetterPool := cmp.Or(cmp.Compare(c.rank, rank), cmp.Compare(c.tier, o.pool.Tier), cmp.Compare(cost, c.cost)) < 0
+		if c.stock == 0 || isBetterPool {
 			c.rank = rank
 			c.tier = o.pool.Tier
 			c.cost = cost
@@ -144,7 +146,7 @@ func (sp *spreadPlacer) countOfferedDomains() {
 		all := maps.Clone(s.Pods)
 		for _, c := range sp.cells {
 			if c.offered {
-				all[c.values[i]] += 0
+				all[c.values[i]] += 0 // adds the domain
 			}
 		}
 		if sp.TopologyKeys[s.Key] {
@@ -162,6 +164,7 @@ func (sp *spreadPlacer) perNewNode(pods int32) int32 {
 		return model.ManyPods
 	}
 	most := mathutil.Saturate(int64(s.FewestPods()) + int64(s.MaxSkew))
+	// With fewer domains than required, the global minimum stays 0. So the pods have to be divided among the lacking nodes.
 	if lacking := s.RequiredDomains - s.Domains(); lacking > 0 {
 		most = min(most, max(s.MaxSkew, mathutil.CeilDiv(pods, int32(lacking))))
 	}
@@ -173,6 +176,7 @@ func (sp *spreadPlacer) perNewNode(pods int32) int32 {
 func (sp *spreadPlacer) distribute(wanted int32) (placed int32) {
 	for left := wanted; left > 0 && sp.Visits > 0; {
 		sp.Visits -= len(sp.cells)
+		// Nodes that stay come first, then machines that are being reclaimed, then new nodes.
 		c, node := sp.nextNode(false)
 		if c == nil && sp.updateHostnameMin() {
 			continue
@@ -188,7 +192,7 @@ func (sp *spreadPlacer) distribute(wanted int32) (placed int32) {
 		}
 		n := int32(1)
 		if len(sp.byDomain) == 0 {
-			n = left
+			n = left // only the constraint by host name applies, and roomOn checks it
 		}
 		if node != nil {
 			n = min(n, sp.roomOn(node))
@@ -302,29 +306,37 @@ func (sp *spreadPlacer) nextNode(reclaiming bool) (best *cell, node *model.Node)
 }
 
 // nextCellForLaunch returns the cell in which a new node should get the next pod, or nil if there is none.
-func (sp *spreadPlacer) nextCellForLaunch() (best *cell) {
-	least := int64(0)
-	fewest := 0
+func (sp *spreadPlacer) nextCellForLaunch() *cell {
+	var best cellState
 	for _, c := range sp.cells {
-		allowed, pods, unknown := sp.state(c)
+		allowed, pods, newDomains := sp.state(c)
 		if !allowed || c.stock == 0 {
 			continue
 		}
-		if best != nil {
-			order := cmp.Or(cmp.Compare(unknown, fewest), cmp.Compare(pods, least), mathutil.CompareCosts(c.cost, best.cost))
-			if sp.cheapestFirst {
-				order = cmp.Or(mathutil.CompareCosts(c.cost, best.cost), order)
-			}
-			if cmp.Or(cmp.Compare(best.rank, c.rank), cmp.Compare(best.tier, c.tier), order,
-				cmp.Compare(c.crowding, best.crowding), slices.Compare(c.values, best.values)) > 0 {
-				continue
-			}
+		candidate := cellState{cell: c, pods: pods, newDomains: newDomains}
+		if best.cell == nil || sp.compareForLaunch(candidate, best) <= 0 {
+			best = candidate
 		}
-		best = c
-		least = pods
-		fewest = unknown
 	}
-	return best
+	return best.cell
+}
+
+// cellState is a cell with the results of spreadPlacer.state.
+type cellState struct {
+	*cell
+	pods       int64
+	newDomains int
+}
+
+// compareForLaunch sorts the better cell for a new node first. The rank and the tier decide first, and then the spread and the cost.
+func (sp *spreadPlacer) compareForLaunch(a, b cellState) int {
+	bySpread := cmp.Or(cmp.Compare(a.newDomains, b.newDomains), cmp.Compare(a.pods, b.pods))
+	byCost := mathutil.CompareCosts(a.cost, b.cost)
+	order := cmp.Or(bySpread, byCost)
+	if sp.cheapestFirst {
+		order = cmp.Or(byCost, bySpread)
+	}
+	return cmp.Or(cmp.Compare(b.rank, a.rank), cmp.Compare(b.tier, a.tier), order, cmp.Compare(a.crowding, b.crowding), slices.Compare(a.values, b.values))
 }
 
 // launch adds nodes for the pods that distribute has set aside, and places them. Each cell gets one node at a time, because the cells compete for the

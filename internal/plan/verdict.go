@@ -299,8 +299,8 @@ func (p *placer) affinityReason(need *model.Need) string {
 	}
 	for i := range need.Affinities {
 		r := &need.Affinities[i]
-		if len(r.Needs)+len(r.Others) == 0 && !slices.ContainsFunc(p.in.Daemons,
-			func(daemon podneeds.Daemon) bool { return slices.Contains(daemon.Sets, r.Name) }) {
+		isSelected := func(daemon podneeds.Daemon) bool { return slices.Contains(daemon.Sets, r.Name) }
+		if len(r.Needs)+len(r.Others) == 0 && !slices.ContainsFunc(p.in.Daemons, isSelected) {
 			return "the affinity of the pods selects no other pod: start the selected pods, or correct the selector"
 		}
 		if joined := p.MeetsAffinity(blocked, r); !joined && r.Key == model.HostnameKey {
@@ -309,8 +309,9 @@ func (p *placer) affinityReason(need *model.Need) string {
 			return fmt.Sprintf("the pods have to share %s with a pod that their affinity selects, and no new node would", r.Key)
 		}
 	}
-	if slices.ContainsFunc(need.Profile.AntiAffinity, func(a podneeds.AntiAffinity) bool { return a.TopologyKey != model.HostnameKey }) &&
-		len(need.AntiAffinities) == len(need.Profile.AntiAffinity) {
+	isByDomain := func(a podneeds.AntiAffinity) bool { return a.TopologyKey != model.HostnameKey }
+	avoidsOnlyItself := len(need.AntiAffinities) == len(need.Profile.AntiAffinity)
+	if avoidsOnlyItself && slices.ContainsFunc(need.Profile.AntiAffinity, isByDomain) {
 		return "anti-affinity allows one pod of its set in each domain, and every domain has one"
 	}
 	return "anti-affinity between these pods and others excludes every new node"

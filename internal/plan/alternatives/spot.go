@@ -146,17 +146,19 @@ func leastCrowded(p *model.Placement, node *model.Node, needs []*spotUsage, pool
 		limit = min(limit, node.MaxPrice)
 	}
 	for _, pool := range pools {
-		if pool.Price > limit || pool.Tier != node.Tier || (!anyZone && pool.Zone != node.Zone) || !needed.Within(pool.Shape.Capacity) {
+		zoneIsAllowed := anyZone || pool.Zone == node.Zone
+		if pool.Price > limit || pool.Tier != node.Tier || !zoneIsAllowed || !needed.Within(pool.Shape.Capacity) {
 			continue
 		}
-		n := crowding(p, needs, node, pool)
-		if n > least || (n == least && (best == nil || pool.Price >= best.Price)) {
+		penalty := crowding(p, needs, node, pool)
+		isBetter := penalty < least || (penalty == least && best != nil && pool.Price < best.Price)
+		if !isBetter {
 			continue
 		}
 		pool = node.Pool.Choice.Apply(pool)
 		if p.LaunchableNodes(pool) > 0 && MayReplace(p, pool, node) && priceWithMinValues(p, pool, node) <= worst {
 			best = pool
-			least = n
+			least = penalty
 		}
 	}
 	return best
@@ -165,7 +167,7 @@ func leastCrowded(p *model.Placement, node *model.Node, needs []*spotUsage, pool
 // KeepsSpotApart returns the guard for pods that leave a spot machine. It refuses the move if a need would then run on several machines that are all
 // in one other spot pool.
 func KeepsSpotApart(p *model.Placement, from *model.Node, counts []model.PodCount) model.Guard {
-	gathered := func(count model.PodCount) bool {
+	isInOneOtherPool := func(count model.PodCount) bool {
 		var only *model.Pool
 		nodes := 0
 		for node := range p.PlacesOf(count.Need) {
@@ -177,5 +179,5 @@ func KeepsSpotApart(p *model.Placement, from *model.Node, counts []model.PodCoun
 		}
 		return nodes > 1
 	}
-	return func(model.Outcome) bool { return !from.Spot() || !slices.ContainsFunc(counts, gathered) }
+	return func(model.Outcome) bool { return !from.Spot() || !slices.ContainsFunc(counts, isInOneOtherPool) }
 }

@@ -114,8 +114,9 @@ func directly(p *podneeds.Profile, name corev1.ResourceName) int64 {
 
 // needed reports whether there are claims, or devices of a supply. Otherwise the resources are right as they are.
 func (t *table) needed() bool {
-	return slices.ContainsFunc(t.units, func(u unit) bool { return u.claims != nil }) ||
-		slices.ContainsFunc(t.nodes, func(n *node) bool { return len(n.supply.GetAmounts()) > 0 })
+	hasClaims := func(u unit) bool { return u.claims != nil }
+	hasSupply := func(n *node) bool { return len(n.supply.GetAmounts()) > 0 }
+	return slices.ContainsFunc(t.units, hasClaims) || slices.ContainsFunc(t.nodes, hasSupply)
 }
 
 // nodeFor returns the kind of a node; nil if it has no devices that a need asks for.
@@ -144,6 +145,8 @@ func (t *table) nodeFor(supply *fleetpb.DeviceSupply, allocatable capacity.Resou
 // ample is more of a unit than a node has room for.
 const ample = 1 << 20
 
+// newNode returns a kind of node. The amount of a unit comes from the allocator's answer in the supply. Without an answer, it is computed from the
+// node's extended resources, each of which then becomes a limit.
 func (t *table) newNode(supply *fleetpb.DeviceSupply, allocatable capacity.Resources) *node {
 	n := &node{supply: supply, amounts: make([]int64, len(t.units)), resources: capacity.Resources{}}
 	byCounts := map[corev1.ResourceName][]int64{}
@@ -155,7 +158,8 @@ func (t *table) newNode(supply *fleetpb.DeviceSupply, allocatable capacity.Resou
 			answered = false // a device plugin may provide more
 			ofPlugin[i] = true
 		}
-		if answered || (u.claims != nil && (u.claims.Selective || len(u.counts) == 0)) {
+		requiresAnswer := u.claims != nil && (u.claims.Selective || len(u.counts) == 0)
+		if answered || requiresAnswer {
 			n.amounts[i] = amount
 			continue
 		}

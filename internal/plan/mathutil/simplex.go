@@ -67,7 +67,12 @@ func (l *LinearProgram) Maximize(values []float64) float64 {
 			if v >= -minPivot {
 				continue
 			}
-			if column < 0 || (pivots < dantzigPivots && v < objective[column]) || (pivots >= dantzigPivots && l.atColumn[j] < l.atColumn[column]) {
+			switch {
+			case column < 0:
+				column = j
+			case pivots < dantzigPivots && v < objective[column]: // Dantzig's rule
+				column = j
+			case pivots >= dantzigPivots && l.atColumn[j] < l.atColumn[column]: // Bland's rule
 				column = j
 			}
 		}

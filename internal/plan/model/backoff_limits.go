@@ -149,7 +149,11 @@ func (p *Placement) BackoffLimits(pool *Pool, need *Need) (pods, nodes int32) {
 	if isPaused && !isExempt {
 		return 0, 0
 	}
-	if pods == 0 || (need.Pending == 0 && len(backoffs.runsIn) > 0 && backoffs.Risk(pool) > RiskUntried) {
+	if pods == 0 {
+		return 0, 0
+	}
+	allPodsRun := need.Pending == 0 && len(backoffs.runsIn) > 0
+	if allPodsRun && backoffs.Risk(pool) > RiskUntried {
 		return 0, 0 // running pods are not evicted for a trial
 	}
 	if pool.Occupied != nil && backoffs.Search != nil && backoffs.Risk(pool) > RiskNone {

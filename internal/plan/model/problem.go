@@ -90,7 +90,7 @@ func (p *Problem) ListPools(daemons []podneeds.Daemon, offerings int, capacityOf
 	return shapes
 }
 
-// Finish sets what the needs need to know about all shapes.
+// Finish sets the fields of the needs that depend on all shapes.
 func (p *Problem) Finish(shapes *Shapes) {
 	shapes.compareClasses(p.Needs)
 	// Expected DaemonSets must not make a need unschedulable. Otherwise a user who may create DaemonSets could keep all others from getting nodes.

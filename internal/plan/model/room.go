@@ -31,8 +31,8 @@ func (p *Placement) Placed(unit *Unit) int32 {
 
 // HasRunningPods reports whether a member certainly runs: not all are pending, and some have places on Active machines.
 func (p *Placement) HasRunningPods(unit *Unit) bool {
-	return slices.ContainsFunc(unit.Needs, func(need *Need) bool { return need.Count > need.Pending }) &&
-		slices.ContainsFunc(p.NodesOf(unit.Needs...), (*Node).Active)
+	hasBoundPods := func(need *Need) bool { return need.Count > need.Pending }
+	return slices.ContainsFunc(unit.Needs, hasBoundPods) && slices.ContainsFunc(p.NodesOf(unit.Needs...), (*Node).Active)
 }
 
 // MainNode returns the node with most members of the unit, or nil if none has a place.

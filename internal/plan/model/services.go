@@ -154,6 +154,7 @@ func (p *Placement) ServicesWithin(nodes []*Node) map[*Need]int32 {
 	for _, node := range nodes {
 		for _, r := range p.replicas[node] {
 			differs := func(other *Replica) bool { return other.Need != r.Need || !within[other.at] }
+			// Each service is counted once, at its first replica.
 			if r == r.Service[0] && r.at == node && !slices.ContainsFunc(r.Service, differs) {
 				services[r.Need]++
 			}

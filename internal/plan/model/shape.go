@@ -229,7 +229,7 @@ func (shape *Shape) isExcluded(need *Need) bool {
 	})
 }
 
-// portUsers reports which DaemonSets use a host port that pods of the need need: one that certainly runs, or an Expected one.
+// portUsers reports which DaemonSets use a host port that the need's pods ask for: one that certainly runs, or an Expected one.
 func (shape *Shape) portUsers(need *Need) (certain, expected bool) {
 	for _, a := range need.Profile.AntiAffinity {
 		if runs, has := shape.ports[a.Set]; has && a.TopologyKey == HostnameKey {

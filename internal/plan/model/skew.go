@@ -89,15 +89,19 @@ func (skew *Skew) addDomains(p *Placement) {
 			skew.Pods[node.Shape.Labels[skew.Key]] += n
 		}
 	}
-	countsEmpty := func(node *Node) bool {
-		return !skew.ignores(node) && (!node.Reclaiming() || (!skew.HonorTaints && !node.IsNew()))
+	// A domain counts without pods if it has a node. A drained machine is such a node until it is gone, unless the constraint honors its taint.
+	keepsDomain := func(node *Node) bool {
+		if node.Reclaiming() {
+			return !skew.HonorTaints && !node.IsNew()
+		}
+		return !skew.ignores(node)
 	}
 	for i, class := range classes {
 		if len(class.nodes) == 0 || !skew.countsShape(class.nodes[0].Shape) {
 			continue
 		}
 		labels := class.nodes[0].Shape.Labels
-		if pods[i] > 0 || slices.ContainsFunc(class.nodes, countsEmpty) {
+		if pods[i] > 0 || slices.ContainsFunc(class.nodes, keepsDomain) {
 			skew.Pods[labels[skew.Key]] += pods[i]
 		}
 		if !p.BeforeDrains {
@@ -132,7 +136,7 @@ func (skew *Skew) addReplaced(replaced []Machine, beforeDrains bool) {
 		case skew.Key == HostnameKey:
 			skew.Pods[m.ID] = m.Running[skew.owner.ID] - 1
 		default:
-			skew.Pods[m.Labels[skew.Key]] += 0
+			skew.Pods[m.Labels[skew.Key]] += 0 // adds the domain
 		}
 	}
 }

@@ -32,7 +32,8 @@ func lowerBoundOf(p *Problem) lowerBound {
 		var counted []nodeCap
 		for _, c := range group.Caps {
 			key := nodeCap{counter: c.Counter, most: c.OnNode}
-			if c.Level == Required && c.InZone == nil && slices.Contains(group.Counters, c.Counter) && !slices.Contains(counted, key) {
+			limitsOwnPodsPerNode := c.Level == Required && c.InZone == nil && slices.Contains(group.Counters, c.Counter)
+			if limitsOwnPodsPerNode && !slices.Contains(counted, key) {
 				counted = append(counted, key)
 				capped[key] += group.Pods
 				n.nodes = max(n.nodes, int((capped[key]-1)/c.OnNode+1))

@@ -83,8 +83,8 @@ func splitEvenly(p *model.Placement, nodes []*model.Node, from []*model.Pool) (c
 func markAccepting(p *model.Placement, pools []*model.Pool, need *model.Need, match model.Match) []byte {
 	marks := make([]byte, len(pools))
 	for i, pool := range pools {
-		if pool.Occupied == nil && pool.Shape.Match(need) >= match &&
-			!slices.ContainsFunc(need.RequestedIndexes, func(r int) bool { return pool.Shape.Room[r] <= 0 }) {
+		isLacking := func(resource int) bool { return pool.Shape.Room[resource] <= 0 }
+		if pool.Occupied == nil && pool.Shape.Match(need) >= match && !slices.ContainsFunc(need.RequestedIndexes, isLacking) {
 			marks[i] = 1
 		}
 	}

@@ -135,8 +135,10 @@ func withVolumes(v model.Vector, volumes int32) []int64 {
 
 func (b *batch) accepts(group *batchGroup, pool *model.Pool) bool {
 	const rules = model.ForAnyNode | model.CheckPorts | model.CheckExpectedPorts | model.CheckDaemons
-	shape := pool.Shape
-	return pool.Tier == group.tier && shape.Match(group.Need) >= group.match && group.within.Allows(shape) && b.PodsThatFitOnNew(shape, group.Need, rules) > 0
+	if pool.Tier != group.tier || pool.Shape.Match(group.Need) < group.match {
+		return false
+	}
+	return group.within.Allows(pool.Shape) && b.PodsThatFitOnNew(pool.Shape, group.Need, rules) > 0
 }
 
 // search returns nodes with the batch's pods that are not part of the plan, and the level that they reach; nil if it finds none.

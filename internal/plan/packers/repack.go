@@ -84,8 +84,10 @@ type podGroup struct {
 
 // fits reports whether a node that is not part of the plan may get one more pod of the group.
 func (pk *Packing) fits(group *podGroup, node *model.Node) bool {
-	return node.Tier == group.tier && node.Shape.Match(group.need) >= group.match && pk.p.PodsThatFit(node, group.need, model.ForAnyNode) > 0 &&
-		group.within.Allows(node.Shape)
+	if node.Tier != group.tier || node.Shape.Match(group.need) < group.match {
+		return false
+	}
+	return pk.p.PodsThatFit(node, group.need, model.ForAnyNode) > 0 && group.within.Allows(node.Shape)
 }
 
 // maxGroups bounds how many groups are packed together, as the time grows with the square of their number.
