@@ -15,6 +15,7 @@ import (
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/manager/feedsync"
 	"github.com/drover-sh/drover/internal/manager/rollup"
+	"github.com/drover-sh/drover/internal/protocol/delta"
 	"github.com/drover-sh/drover/internal/protocol/wire"
 	"github.com/drover-sh/drover/internal/removal/convert"
 	"github.com/drover-sh/drover/internal/removal/drain"
@@ -35,7 +36,7 @@ type manager struct {
 	sent     content
 	session  string
 	// converter lets consecutive roll-ups share what has not changed.
-	converter wire.Converter
+	converter delta.Converter
 	// unsent are the observations that the autoscaler lacks. reporting: others are on their way.
 	unsent    []rollups.Observation
 	reporting bool

@@ -32,6 +32,7 @@ import (
 	"github.com/drover-sh/drover/internal/demand/gangs"
 	"github.com/drover-sh/drover/internal/manager/fleetclient"
 	"github.com/drover-sh/drover/internal/manager/operator"
+	"github.com/drover-sh/drover/internal/protocol/delta"
 	"github.com/drover-sh/drover/internal/protocol/wire"
 	"github.com/drover-sh/drover/internal/removal/convert"
 )
@@ -75,7 +76,7 @@ type Demand struct {
 	asked map[string]int32
 
 	// converter is used only by snapshot, which only the sender calls. So it needs no lock.
-	converter wire.Converter
+	converter delta.Converter
 
 	// changed holds one token after a change of the roll-up.
 	changed chan struct{}

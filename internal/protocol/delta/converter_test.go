@@ -1,4 +1,4 @@
-package wire
+package delta
 
 import (
 	"reflect"
@@ -6,12 +6,14 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	pb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/protocol/wire"
 )
 
 func TestAConverterKeepsTheMessagesOfUnchangedRowsOnly(t *testing.T) {
+	const zone = "topology.kubernetes.io/zone"
 	changes := map[string]func(*podneeds.Need){
 		"ID":        func(n *podneeds.Need) { n.ID = "aa" },
 		"Profile":   func(n *podneeds.Need) { n.Profile.Group = &podneeds.Group{Name: "ns/gang", MinCount: 3} },
@@ -43,7 +45,7 @@ func TestAConverterKeepsTheMessagesOfUnchangedRowsOnly(t *testing.T) {
 			change(&next.Needs[1])
 			next.Needs = next.Needs[1:]
 			got := c.Snapshot(next)
-			if want := SnapshotToProto(next); !proto.Equal(got, want) {
+			if want := wire.SnapshotToProto(next); !proto.Equal(got, want) {
 				t.Fatalf("got %v, want %v", got, want)
 			}
 			if got.Needs[1] != before.Needs[2] {
@@ -61,7 +63,7 @@ func TestAConverterKeepsTheMessagesOfUnchangedMachinesOnly(t *testing.T) {
 		Local: map[string]int32{"local": 1},
 	}
 	got := c.Survey(next)
-	if want := SurveyToProto(next); !proto.Equal(&pb.ClusterCapacityNeeds{Standing: got}, &pb.ClusterCapacityNeeds{Standing: want}) {
+	if want := wire.SurveyToProto(next); !proto.Equal(&fleetpb.ClusterCapacityNeeds{Standing: got}, &fleetpb.ClusterCapacityNeeds{Standing: want}) {
 		t.Fatalf("got %v, want %v", got, want)
 	}
 	if got[3] != before[3] {

@@ -1,4 +1,4 @@
-package wire
+package delta
 
 import (
 	"maps"
@@ -7,9 +7,9 @@ import (
 
 	"k8s.io/utils/ptr"
 
-	pb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
-	"github.com/drover-sh/drover/internal/protocol/delta"
+	"github.com/drover-sh/drover/internal/protocol/wire"
 )
 
 // Converter converts the consecutive roll-ups of one sender. A row or a machine that has not changed keeps its message, so that later steps
@@ -19,13 +19,13 @@ import (
 type Converter struct {
 	// needs are those of the last snapshot, and rows their messages.
 	needs    []podneeds.Need
-	rows     []*pb.CapacityNeed
-	standing []*pb.MachinePods
+	rows     []*fleetpb.CapacityNeed
+	standing []*fleetpb.MachinePods
 }
 
-// Snapshot has the result of SnapshotToProto.
-func (c *Converter) Snapshot(s podneeds.Snapshot) *pb.ClusterCapacityNeeds {
-	rows := slices.Grow([]*pb.CapacityNeed(nil), len(s.Needs))
+// Snapshot has the result of wire.SnapshotToProto.
+func (c *Converter) Snapshot(s podneeds.Snapshot) *fleetpb.ClusterCapacityNeeds {
+	rows := slices.Grow([]*fleetpb.CapacityNeed(nil), len(s.Needs))
 	last := 0
 	for i := range s.Needs {
 		need := &s.Needs[i]
@@ -35,13 +35,13 @@ func (c *Converter) Snapshot(s podneeds.Snapshot) *pb.ClusterCapacityNeeds {
 		if last < len(c.needs) && sameNeed(&c.needs[last], need) {
 			rows = append(rows, c.rows[last])
 		} else {
-			rows = append(rows, NeedToProto(*need))
+			rows = append(rows, wire.NeedToProto(*need))
 		}
 	}
 	c.needs = s.Needs
 	c.rows = rows
 	s.Needs = nil
-	out := SnapshotToProto(s)
+	out := wire.SnapshotToProto(s)
 	out.Needs = rows
 	return out
 }
@@ -57,8 +57,8 @@ func sameNeed(a, b *podneeds.Need) bool {
 		maps.EqualFunc(a.Others, b.Others, maps.Equal) && maps.EqualFunc(a.Barred, b.Barred, slices.Equal)
 }
 
-// Survey has the result of SurveyToProto.
-func (c *Converter) Survey(s podneeds.Survey) []*pb.MachinePods {
-	c.standing = delta.ShareEntries(c.standing, SurveyToProto(s))
+// Survey has the result of wire.SurveyToProto.
+func (c *Converter) Survey(s podneeds.Survey) []*fleetpb.MachinePods {
+	c.standing = shareEntries(c.standing, wire.SurveyToProto(s))
 	return c.standing
 }
