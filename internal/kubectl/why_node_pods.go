@@ -153,9 +153,13 @@ func (r *podRules) budget(pod *corev1.Pod) (why, remedy string) {
 	case len(selecting) > 1:
 		return fmt.Sprintf("has the PodDisruptionBudgets %s and %s, and the API server evicts no pod with two", selecting[0].Name, selecting[1].Name),
 			"Let only one PodDisruptionBudget select the pod."
-	case len(selecting) == 1 && selecting[0].Status.DisruptionsAllowed == 0 && eviction.IsReady(pod):
+	case len(selecting) == 0 || selecting[0].Status.DisruptionsAllowed > 0:
+	case eviction.IsReady(pod):
 		return fmt.Sprintf("has the PodDisruptionBudget %s, which allows no eviction now", selecting[0].Name),
 			"Relax the PodDisruptionBudget, or get more of its pods Ready."
+	case !eviction.AllowsUnreadyPods(selecting[0].Spec, selecting[0].Status):
+		return fmt.Sprintf("is not Ready, and has the PodDisruptionBudget %s, which allows no eviction now", selecting[0].Name),
+			"Set unhealthyPodEvictionPolicy: AlwaysAllow in the PodDisruptionBudget, or get more of its pods Ready."
 	}
 	return "", ""
 }

@@ -13,9 +13,9 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/apimachinery/pkg/util/sets"
-	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/drover-sh/drover/internal/capacity/eviction"
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
 )
 
@@ -125,8 +125,7 @@ func allowEviction(p *pod) error {
 	}
 	b := selecting[0]
 	status := b.status()
-	healthy := status.DesiredHealthy > 0 && status.CurrentHealthy >= status.DesiredHealthy
-	if status.DisruptionsAllowed > 0 || (p.phase != ready && (healthy || ptr.Deref(b.Spec.UnhealthyPodEvictionPolicy, "") == policyv1.AlwaysAllow)) {
+	if status.DisruptionsAllowed > 0 || (p.phase != ready && eviction.AllowsUnreadyPods(b.Spec, status)) {
 		return nil
 	}
 	err := apierrors.NewTooManyRequests("Cannot evict pod as it would violate the pod's disruption budget.", 0)

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/utils/ptr"
 
 	"github.com/drover-sh/drover/internal/capacity/conditions"
 )
@@ -101,6 +102,12 @@ func (c Cluster) BudgetsAllow(pods []*corev1.Pod) bool {
 		}
 	}
 	return true
+}
+
+// AllowsUnreadyPods reports whether the API server evicts a running pod that is not Ready, although its budget allows no disruption.
+func AllowsUnreadyPods(spec policyv1.PodDisruptionBudgetSpec, status policyv1.PodDisruptionBudgetStatus) bool {
+	isHealthy := status.DesiredHealthy > 0 && status.CurrentHealthy >= status.DesiredHealthy
+	return isHealthy || ptr.Deref(spec.UnhealthyPodEvictionPolicy, "") == policyv1.AlwaysAllow
 }
 
 // BudgetNeedsScale reports whether the pod's PodDisruptionBudget is relative to the replicas of its controller. Such a budget allows no
