@@ -109,7 +109,7 @@ func (x *reservations) isShared(n *node) bool {
 // podsKeptByDedicatedNodes returns the pods that no saving evicts, so that the dedicated nodes keep their room.
 func (r *Rollup) podsKeptByDedicatedNodes() sets.Set[*pod] {
 	dedicated := r.reservations().dedicatedNodes()
-	pods := r.podsThatFitOn(dedicated)
+	pods := r.podsAttractedBy(dedicated)
 	machines := sets.New[*node]()
 	for p := range pods {
 		machines.Insert(p.node)
@@ -137,26 +137,29 @@ func unusedRoom(nodes []*node, name corev1.ResourceName) (total float64) {
 	return total
 }
 
-// podsThatFitOn returns the pods on machines whose successors the scheduler might put on one of the nodes, which are sorted by free cpu.
-func (r *Rollup) podsThatFitOn(open []*node) sets.Set[*pod] {
+// podsAttractedBy returns the pods on machines that the scheduler might move to a dedicated node if they were evicted. dedicated has to be
+// sorted by free cpu, the most first.
+func (r *Rollup) podsAttractedBy(dedicated []*node) sets.Set[*pod] {
 	found := sets.New[*pod]()
-	if len(open) == 0 {
+	if len(dedicated) == 0 {
 		return found
 	}
-	fits := map[*row]bool{}
+	// Pods with the same two rows have the same answer.
+	type rows struct{ own, counted *row }
+	isAttracted := map[rows]bool{}
 	for _, n := range r.nodes {
 		if !n.managed() || n.draining {
 			continue
 		}
 		for _, p := range n.pods {
-			w := p.countedIn()
-			if w == nil || p.row == nil {
+			key := rows{own: p.row, counted: p.countedIn()}
+			if key.own == nil || key.counted == nil {
 				continue
 			}
-			if _, known := fits[w]; !known {
-				fits[w] = slices.ContainsFunc(withCPUFor(p, open), func(to *node) bool { return to.attracts(p) })
+			if _, known := isAttracted[key]; !known {
+				isAttracted[key] = slices.ContainsFunc(withCPUFor(p, dedicated), func(to *node) bool { return to.attracts(p) })
 			}
-			if fits[w] {
+			if isAttracted[key] {
 				found.Insert(p)
 			}
 		}
