@@ -14,7 +14,7 @@ type Competitor struct {
 	Weight     float64
 	Guaranteed int32
 	ShortSince time.Time
-	// Want is from its last plan, and Has is how many machines it has in that pool.
+	// Shortfall is from its last plan, and Has is how many machines it has in that pool.
 	Shortfall
 	Has int32
 	// HoldsForGang is true if its share is left unused even if it is planned in the same call, and cannot use the share yet. So its gang gets the
@@ -22,8 +22,9 @@ type Competitor struct {
 	HoldsForGang bool
 }
 
-// competitorsOf returns the competitors by pool. It leaves out a cluster that is planned in this call, because its plan shows what it needs now.
-// plans have to be made with the whole stock.
+// competitorsOf returns, by pool, the clusters whose shares Fleet leaves unused. A cluster that is planned in this call is left out, as its
+// plan shows what it needs now, unless it holds its share for a gang that still waits.
+// plans[i] is the plan of clusters[i] from before the stock is divided.
 func competitorsOf(clusters []*Cluster, plans []Plan) map[model.PoolName][]Competitor {
 	competitors := map[model.PoolName][]Competitor{}
 	planned := map[string]*Plan{}
@@ -33,10 +34,13 @@ func competitorsOf(clusters []*Cluster, plans []Plan) map[model.PoolName][]Compe
 	for i, c := range clusters {
 		planned[c.ID] = &plans[i]
 	}
-	last := clusters[len(clusters)-1]
-	for _, r := range last.Competitors {
-		if p := planned[r.ID]; p == nil || (r.HoldsForGang && p.stillWaits(r.Shortfall, last)) {
-			competitors[r.at()] = append(competitors[r.at()], r)
+	latest := clusters[len(clusters)-1] // it has the newest list of competitors
+	for _, competitor := range latest.Competitors {
+		plan, isPlanned := planned[competitor.ID]
+		keepsShare := !isPlanned || (competitor.HoldsForGang && plan.stillWaits(competitor.Shortfall, latest))
+		if keepsShare {
+			pool := competitor.at()
+			competitors[pool] = append(competitors[pool], competitor)
 		}
 	}
 	return competitors
@@ -52,7 +56,7 @@ func (p *Plan) stillWaits(earlier Shortfall, c *Cluster) bool {
 }
 
 // shareRequest returns what the competitor asks for. got is how many machines it has already got for higher priorities.
-func (r *Competitor) shareRequest(got int32) ShareRequest {
-	return ShareRequest{Cluster: &Participant{ID: r.ID, Weight: r.Weight, Guaranteed: r.Guaranteed, ShortSince: r.ShortSince}, Has: r.Has + got,
-		Wanted: r.Machines}
+func (c *Competitor) shareRequest(got int32) ShareRequest {
+	participant := &Participant{ID: c.ID, Weight: c.Weight, Guaranteed: c.Guaranteed, ShortSince: c.ShortSince}
+	return ShareRequest{Cluster: participant, Has: c.Has + got, Wanted: c.Machines}
 }

@@ -30,8 +30,8 @@ func Fleet(offerings []capacity.Offering, clusters []*Cluster) []Plan {
 	}
 	f.forCompetitors = map[model.PoolName]int64{}
 	for at, competitors := range f.competitors {
-		for _, r := range competitors {
-			f.forCompetitors[at] += int64(r.Machines)
+		for _, competitor := range competitors {
+			f.forCompetitors[at] += int64(competitor.Machines)
 		}
 	}
 	for _, repeat := range []func() bool{f.shareScarcePools, f.useRemainingStock} {
@@ -147,8 +147,8 @@ func (f *fleet) divide(at model.PoolName, stock int32) (got []int32, forCompetit
 	}
 	competitors := map[int32][]Competitor{}
 	competitorsGot := map[string]int32{}
-	for _, r := range f.competitors[at] {
-		competitors[r.Priority] = append(competitors[r.Priority], r)
+	for _, competitor := range f.competitors[at] {
+		competitors[competitor.Priority] = append(competitors[competitor.Priority], competitor)
 	}
 	priorities := slices.Concat(mathutil.SortedKeys(f.wanted[at]), mathutil.SortedKeys(competitors))
 	slices.Sort(priorities)
@@ -158,8 +158,8 @@ func (f *fleet) divide(at model.PoolName, stock int32) (got []int32, forCompetit
 		for i, n := range wanted {
 			claims = append(claims, ShareRequest{Cluster: f.clusters[i].participant(), Has: has[i] + got[i], Wanted: n})
 		}
-		for _, r := range competitors[priority] {
-			claims = append(claims, r.shareRequest(competitorsGot[r.ID]))
+		for _, competitor := range competitors[priority] {
+			claims = append(claims, competitor.shareRequest(competitorsGot[competitor.ID]))
 		}
 		for i, n := range Divide(stock, claims) {
 			stock -= n

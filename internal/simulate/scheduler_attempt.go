@@ -98,7 +98,7 @@ func (a *attempt) filter(ctx context.Context, state fwk.CycleState) (*framework.
 	return statuses, a.failure
 }
 
-// tryInTurn continues with the node after the last one that an attempt has seen.
+// tryInTurn filters nodes until enough are feasible. Like kube-scheduler, it starts where the previous attempt stopped.
 func (a *attempt) tryInTurn(ctx context.Context, nodes []*podindex.Node, only *fwk.PreFilterResult) {
 	s := a.s
 	cpu := a.pod.revision.requests[corev1.ResourceCPU]

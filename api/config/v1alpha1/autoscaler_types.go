@@ -250,7 +250,7 @@ type KWOKFaults struct {
 
 // PolicyConfig limits what the autoscaler launches and removes.
 type PolicyConfig struct {
-	// DryRun logs the plan, and neither launches nor removes machines.
+	// DryRun makes plans, but neither launches nor removes machines.
 	DryRun bool `json:"dryRun,omitempty"`
 	// DisableReclaim stops all removals of machines.
 	DisableReclaim bool `json:"disableReclaim,omitempty"`

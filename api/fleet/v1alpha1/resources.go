@@ -47,8 +47,8 @@ func (l *ResourceList) UnmarshalJSON(data []byte) error {
 // with its exponent: hours, for an exponent of nine digits.
 const MaxExponent = 30
 
-// ParseQuantity is resource.ParseQuantity for untrusted text. It limits the exponent to MaxExponent, which does not change an amount that is
-// rounded up to a whole unit and limited to an int64.
+// ParseQuantity is resource.ParseQuantity for untrusted text. It limits the exponent to MaxExponent, which does not change an amount of
+// ordinary length once it is rounded up to a whole unit and limited to an int64.
 func ParseQuantity(text string) (resource.Quantity, error) {
 	if at := strings.IndexAny(text, "eE"); at >= 0 {
 		// Atoi returns the nearest int if the number is out of range, and 0 for text that is not a number, as in "1Ei".

@@ -89,7 +89,7 @@ func (p *AdmittedPlacer) assumeRoom(where func() *nodefit.Room) []nodefit.Placem
 			p.left[i].Count -= placements[i].Placed
 		}
 	}
-	nodefit.Return(placements)
+	nodefit.GiveBackAll(placements)
 	p.world.Taken.Assume(ledger.Assumption{Kind: ledger.Reserved, Priority: p.w.PodPriority, Room: placements})
 	return placements
 }

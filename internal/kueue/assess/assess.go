@@ -113,7 +113,7 @@ func ofStage(w *Workload, world World, launched bool) Result {
 	view := world.Taken.For(w.StrictQueue, sets)
 	placement := view.Ready().Place(sets)
 	placed := []nodefit.Placement{placement}
-	nodefit.Return(placed)
+	nodefit.GiveBackAll(placed)
 	if placement.Complete() {
 		return Result{
 			Outlook: RoomOnNodes, Reason: ReasonNodesReady, Text: readyRoomText(placement.Placed), Nodes: ledger.Stock{}, Room: placed, priority: w.PodPriority,

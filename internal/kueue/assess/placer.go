@@ -56,7 +56,7 @@ func (p *placer) place(sets []*PodSet) bool {
 			p.assessment = lack
 		}
 	}
-	nodefit.Return(p.assessment.Room)
+	nodefit.GiveBackAll(p.assessment.Room)
 	p.assessment.Nodes = p.stock.nodes
 	p.assessment.stock = p.stock
 	p.assessment.priority = p.stock.w.PodPriority

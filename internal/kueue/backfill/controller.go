@@ -110,7 +110,7 @@ func (c *controller) Reconcile(ctx context.Context, _ reconcile.Request) (reconc
 	begin := c.clock.Now()
 	d := decide(in, c.memory, begin)
 	c.pauseUntil = c.clock.Now().Add(pauseFactor * c.clock.Since(begin))
-	c.inUse.Store(isWanted || d.next > 0 || len(d.others) > 0)
+	c.inUse.Store(isWanted || d.next > 0 || len(d.otherWrites) > 0)
 	if err := c.write(ctx, &d); err != nil {
 		return reconcile.Result{}, err
 	}
@@ -241,7 +241,7 @@ func (c *controller) write(ctx context.Context, d *decision) error {
 		errs = append(errs, c.patch(ctx, w))
 	}
 	begin := c.clock.Now()
-	for _, w := range d.others {
+	for _, w := range d.otherWrites {
 		if c.clock.Since(begin) > writeTime {
 			d.next = time.Millisecond
 			break

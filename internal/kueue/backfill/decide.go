@@ -26,8 +26,8 @@ const (
 
 // decision is the result of a pass.
 type decision struct {
-	// undos take workloads from the front, moves put others there, and others are the remaining writes. They are made in this order.
-	undos, moves, others []write
+	// undos take workloads from the front, moves put others there, and otherWrites are the rest. They are made in this order.
+	undos, moves, otherWrites []write
 	// sendBack are backfills that wait at the check, and have to release their quota.
 	sendBack []*kueue.Workload
 	warnings []warning
@@ -181,19 +181,20 @@ func (d *decider) mustStepAside(q *queue, e *entry) bool {
 	return othersWait || waiting.RequeueAt(e.object).After(d.now)
 }
 
-// setAside sets a workload aside, or renews that. If it is no longer needed, it expires by itself, so that the next arrival does not cost two
-// more writes. Kueue does not look at a workload that is set aside. So if Kueue's findings may be stale, the workload gets another attempt
-// before the renewal.
+// setAside makes Kueue skip a workload that blocks its StrictFIFO queue. It sets the workload's requeueAt, and extends it while other
+// workloads wait. If none waits, requeueAt is left to expire: clearing it, and setting it for the next arrival, would cost two writes.
+//
+// Kueue does not try a skipped workload again. So if the result of its last attempt may be stale, setAside lets Kueue retry instead.
 func (d *decider) setAside(q *queue, e *entry, start waiting.Start) {
 	wl := e.object
 	othersWait := len(q.model.Waiting) > 0
-	needsRenewal := othersWait && waiting.RequeueAt(wl).Sub(d.now) < setAsideDuration/2
+	mustSetRequeueAt := othersWait && waiting.RequeueAt(wl).Sub(d.now) < setAsideDuration/2 // it is not set, or is near
 	hasNewReason := !strings.HasPrefix(conditionOf(wl, waiting.ConditionExpectedStart).Message, start.Text)
 	switch {
-	case waiting.IsSetAside(wl) && e.mayBeStale && (needsRenewal || hasNewReason):
-		d.others = append(d.others, changed(wl, func(after *kueue.Workload) { waiting.Retry(after, d.now) }))
-	case needsRenewal:
-		d.others = append(d.others, changed(wl, func(after *kueue.Workload) {
+	case waiting.IsSetAside(wl) && e.mayBeStale && (mustSetRequeueAt || hasNewReason):
+		d.otherWrites = append(d.otherWrites, changed(wl, func(after *kueue.Workload) { waiting.Retry(after, d.now) }))
+	case mustSetRequeueAt:
+		d.otherWrites = append(d.otherWrites, changed(wl, func(after *kueue.Workload) {
 			waiting.SetAside(after, d.now.Add(setAsideDuration), start.Text+"; later workloads pass it", d.now)
 		}))
 	}
@@ -216,7 +217,7 @@ func (d *decider) release(wl *kueue.Workload) {
 	case isMoved:
 		d.undos = append(d.undos, w)
 	default:
-		d.others = append(d.others, w)
+		d.otherWrites = append(d.otherWrites, w)
 	}
 }
 

@@ -126,7 +126,7 @@ func (s *startWriter) show(e *entry, want waiting.Start) {
 	case have.Firm && have.At.Before(want.At):
 		want = s.describe(e, planned, have.At.Sub(want.At)) // only the words change
 	}
-	s.others = append(s.others, changed(wl, func(after *kueue.Workload) { waiting.Show(after, want, s.now) }))
+	s.otherWrites = append(s.otherWrites, changed(wl, func(after *kueue.Workload) { waiting.Show(after, want, s.now) }))
 }
 
 // mayRewrite reports whether a start that is not broken differs enough, and whether the queue can afford the write.

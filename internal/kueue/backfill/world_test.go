@@ -129,7 +129,7 @@ func (w *world) admit(name string) {
 func (w *world) pass(after time.Duration) {
 	w.now = w.now.Add(after)
 	d := decide(&w.objects, w.memory, w.now)
-	for _, write := range slices.Concat(d.undos, d.moves, d.others) {
+	for _, write := range slices.Concat(d.undos, d.moves, d.otherWrites) {
 		*write.before = *write.after
 		w.writes++
 	}

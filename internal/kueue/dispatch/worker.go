@@ -265,7 +265,7 @@ func (w *worker) free(sets []nodefit.PodSet, end time.Time) *nodefit.Room {
 // assume takes room on the given nodes for as many pods as fit. Jobs that end before lentUntil may use it meanwhile.
 func (w *worker) assume(on *nodefit.Room, room nodefit.ReservedRoom, lentUntil time.Time) nodefit.Placement {
 	assumed := []nodefit.Placement{on.TakeReserved(room)}
-	nodefit.Return(assumed)
+	nodefit.GiveBackAll(assumed)
 	w.taken.Assume(ledger.Assumption{Room: assumed, LendsUntil: lentUntil})
 	return assumed[0]
 }

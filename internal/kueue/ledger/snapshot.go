@@ -31,7 +31,7 @@ type Assumption struct {
 	Kind Kind
 	// Priority is the priority of the pods. Pods with a higher priority would preempt them, so they may still use the room.
 	Priority int32
-	// Room are placements in the rooms of a View, after nodefit.Return.
+	// Room are placements in the rooms of a View, after nodefit.GiveBackAll.
 	Room []nodefit.Placement
 	// Stock is what the workload needs beyond its Reservation.
 	Stock Stock

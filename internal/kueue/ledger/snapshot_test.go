@@ -26,7 +26,7 @@ func TestHeldRoomIsFreeOnlyForPodsThatWouldPreempt(t *testing.T) {
 		s := New().Begin(Nodes{Ready: oneNode(Victims{}), Vacated: oneNode}, time.Time{})
 		view := s.For("", onePod)
 		held := []nodefit.Placement{view.Vacated(below(5)).Place(onePod)}
-		nodefit.Return(held)
+		nodefit.GiveBackAll(held)
 		s.Assume(Assumption{Kind: kind, Priority: 5, Room: held})
 		got := [...]bool{fits(view.Ready()), fits(view.Vacated(below(4))), fits(view.Vacated(below(5))), fits(view.Vacated(below(6)))}
 		if want := [...]bool{false, false, false, preemptible}; got != want {

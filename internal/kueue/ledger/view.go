@@ -39,8 +39,8 @@ const (
 	Drover
 )
 
-// A View shows the nodes that have room for at least one pod of a workload. After placing pods, call nodefit.Return before using the snapshot
-// again. To keep the room, then call Snapshot.Assume.
+// A View shows the nodes that have room for at least one pod of a workload. After placing pods, call nodefit.GiveBackAll before using the
+// snapshot again. To keep the room, then call Snapshot.Assume.
 type View struct {
 	snapshot *Snapshot
 	sets     []nodefit.PodSet

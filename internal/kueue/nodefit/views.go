@@ -8,8 +8,8 @@ import (
 	"github.com/drover-sh/drover/internal/capacity/fit"
 )
 
-// Return gives back the room of placements. They keep their shares.
-func Return(placements []Placement) {
+// GiveBackAll gives back the room of placements. They keep their shares.
+func GiveBackAll(placements []Placement) {
 	for _, p := range placements {
 		giveBack(p.taken)
 	}

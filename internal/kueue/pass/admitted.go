@@ -15,6 +15,7 @@ import (
 	"github.com/drover-sh/drover/internal/base/timeutil"
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/kueue/assess"
+	"github.com/drover-sh/drover/internal/kueue/booking"
 	"github.com/drover-sh/drover/internal/kueue/flavorfallback"
 	"github.com/drover-sh/drover/internal/kueue/ledger"
 	"github.com/drover-sh/drover/internal/kueue/nodefit"
@@ -138,31 +139,36 @@ func (p *pass) returnsSoon(known *kueue.Workload) bool {
 	return false
 }
 
-// assumeBooked assumes the capacity that the class has booked.
+// assumeBooked enters the capacity of each booked ProvisioningRequest in the ledger, so that no waiting workload gets it.
 func (p *pass) assumeBooked(world assess.World) {
-	read := make([]assess.Workload, len(p.booked))
+	owners := make([]assess.Workload, len(p.booked)) // empty for a booking without a workload that has quota
 	for i, b := range p.booked {
-		var w assess.Workload
 		if b.Workload != nil && workloads.HasActiveQuota(b.Workload) {
-			w = p.cluster.workload(b.Workload, checkOf(p.cluster, &flavorfallback.State{Class: true}), &kueue.AdmissionCheckState{})
+			owners[i] = p.cluster.workload(b.Workload, checkOf(p.cluster, &flavorfallback.State{Class: true}), &kueue.AdmissionCheckState{})
 		}
-		read[i] = w
-		if resumes(&w, p.now) {
-			markContended(&w, world)
-		}
-		if b.Preempts() && workloads.HasActiveQuota(b.Workload) {
-			assess.NewAdmittedPlacer(&w, b.PodSets, world).AssumeAll()
-			continue
-		}
-		reserved := []nodefit.Placement{reserveBooked(world.Taken.For("", b.PodSets).Ready(), b.ReservedRoom)}
-		nodefit.Return(reserved)
-		world.Taken.Assume(ledger.Assumption{Kind: ledger.Launching, Room: reserved})
-		if b.Workload != nil {
-			p.noteUnused(b.Workload, unusedReservation{nodes: nodefit.NodesOf(reserved), until: b.Expires})
-		}
+		p.assumeBooking(&owners[i], b, world)
 	}
-	for i, b := range p.booked { // last, as these pods would take the nodes of other bookings
-		p.assumeBeyondBooking(&read[i], b, world)
+	// Further pods come last, as they would take the nodes of other bookings.
+	for i, b := range p.booked {
+		p.assumeBeyondBooking(&owners[i], b, world)
+	}
+}
+
+func (p *pass) assumeBooking(owner *assess.Workload, b booking.Booked, world assess.World) {
+	if resumes(owner, p.now) {
+		markContended(owner, world)
+	}
+	// A request whose pods preempt others has no booked nodes.
+	if b.Preempts() && workloads.HasActiveQuota(b.Workload) {
+		assess.NewAdmittedPlacer(owner, b.PodSets, world).AssumeAll()
+		return
+	}
+	reserved := []nodefit.Placement{reserveBooked(world.Taken.For("", b.PodSets).Ready(), b.ReservedRoom)}
+	// reserveBooked only had to choose the nodes. The ledger subtracts their capacity itself.
+	nodefit.GiveBackAll(reserved)
+	world.Taken.Assume(ledger.Assumption{Kind: ledger.Launching, Room: reserved})
+	if b.Workload != nil {
+		p.noteUnused(b.Workload, unusedReservation{nodes: nodefit.NodesOf(reserved), until: b.Expires})
 	}
 }
 

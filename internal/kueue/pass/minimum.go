@@ -39,14 +39,14 @@ func countMinimum(w *assess.Workload, wl *kueue.Workload) {
 	}
 }
 
-// assumeOptional assumes capacity for the pods of a workload beyond its minimum. bound of these pods have a node already. Once the workload has
-// passed and has no booking, assumeAdmitted does this instead.
-func assumeOptional(w *assess.Workload, bound int32, world assess.World) {
+// assumeOptional assumes capacity for the pods of a workload beyond its minimum. alreadyBound is how many of these pods have a node. Once the
+// workload has passed and has no booking, assumeAdmitted does this instead.
+func assumeOptional(w *assess.Workload, alreadyBound int32, world assess.World) {
 	var further []nodefit.PodSet
 	for _, set := range w.ConcernedSets() { // Kueue allows a minimum in only one
-		if set.Optional > bound {
+		if set.Optional > alreadyBound {
 			pods := set.OnNodes(w.Config.AtomicProvisioning)
-			pods.Count = set.Optional - bound
+			pods.Count = set.Optional - alreadyBound
 			further = append(further, pods)
 		}
 	}

@@ -131,5 +131,5 @@ func (a *admitted) members(set *assess.PodSet, pods int32) nodefit.PodSet {
 	if len(gang) == 0 {
 		return out
 	}
-	return podsets.Beside(out, gang[0], a.present[set.Name])
+	return podsets.JoinRunningGang(out, gang[0], a.present[set.Name])
 }

@@ -83,7 +83,7 @@ func (e *entry) keepFreeNodes() {
 			kept = append(kept, nodefit.PodSet{Name: sets[i].Name, Profile: podsets.Select(sets[i].Profile, domain), Count: onMachines(part)})
 		}
 	}
-	nodefit.Return(placed)
+	nodefit.GiveBackAll(placed)
 	e.pass.wantSpare(e.item, kept)
 }
 

@@ -47,20 +47,21 @@ func AssignedTo(wl *kueue.Workload, set string, which func(node string) bool) (p
 	return pods
 }
 
-// Beside returns pods of a gang as single ones that join its running members. member is the node of any of these, and nodes has the node of
-// each running pod of the same set.
-func Beside(set nodefit.PodSet, member *corev1.Node, nodes []*corev1.Node) nodefit.PodSet {
+// JoinRunningGang returns set without its gang rule, and restricted to the topology domain in which the gang already runs. gangNode is the
+// node of any running pod of the gang. setNodes has one entry for each running pod of this pod set.
+func JoinRunningGang(set nodefit.PodSet, gangNode *corev1.Node, setNodes []*corev1.Node) nodefit.PodSet {
 	profile := set.Profile
-	if value, has := member.Labels[profile.Group.TopologyKey]; has {
+	if value, has := gangNode.Labels[profile.Group.TopologyKey]; has {
 		profile = Select(profile, labels.Set{profile.Group.TopologyKey: value})
 	}
+	// A domain whose pods are no multiple of the slice size has an incomplete slice. The missing pods have to go there.
 	for _, layer := range set.Slices {
-		pods := map[string]int32{}
-		for _, n := range nodes {
-			pods[n.Labels[layer.Key]]++
+		podsByDomain := map[string]int32{}
+		for _, node := range setNodes {
+			podsByDomain[node.Labels[layer.Key]]++
 		}
-		maps.DeleteFunc(pods, func(_ string, n int32) bool { return n%layer.Size == 0 })
-		if incomplete := slices.Sorted(maps.Keys(pods)); len(incomplete) > 0 {
+		maps.DeleteFunc(podsByDomain, func(_ string, count int32) bool { return count%layer.Size == 0 })
+		if incomplete := slices.Sorted(maps.Keys(podsByDomain)); len(incomplete) > 0 {
 			profile = profile.WithRequirements(capacity.Requirement{Key: layer.Key, Operator: capacity.OperatorIn, Values: incomplete})
 		}
 	}

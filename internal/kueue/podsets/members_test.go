@@ -16,7 +16,7 @@ func TestALostPodJoinsItsIncompleteSlice(t *testing.T) {
 		nodes = append(nodes, builders.Node("n").Label("zone", "a").Label("rack", rack).Obj())
 	}
 	set := nodefit.PodSet{Count: 1, Profile: podneeds.Profile{Group: &podneeds.Group{TopologyKey: "zone"}}, Slices: []nodefit.Slice{{Key: "rack", Size: 2}}}
-	got := Beside(set, nodes[0], nodes).Profile
+	got := JoinRunningGang(set, nodes[0], nodes).Profile
 	for place, want := range map[[2]string]bool{{"a", "r2"}: true, {"a", "r1"}: false, {"b", "r2"}: false} {
 		if got.MatchesLabels(map[string]string{"zone": place[0], "rack": place[1]}) != want {
 			t.Errorf("%v: want a match with %v: %t", got.Requirements, place, want)

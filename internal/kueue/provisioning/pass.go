@@ -167,7 +167,7 @@ func (p *pass) place(e *entry, taken func() *ledger.Snapshot) (err error) {
 	free := nodefit.Of(slices.DeleteFunc(ready, func(n *fit.Node) bool { return !e.mayUse(n.Labels) }))
 	o.Placement = free.Place(e.Outstanding(true))
 	placed := []nodefit.Placement{o.Placement}
-	nodefit.Return(placed)
+	nodefit.GiveBackAll(placed)
 	isOnMachine := func(s nodefit.Share) bool { return podneeds.IsManaged(s.Node.Labels) }
 	o.onStaticNodes = o.Placement.Complete() && !slices.ContainsFunc(nodefit.Shares(placed), isOnMachine)
 	if !o.Placement.Complete() {
