@@ -154,7 +154,7 @@ func shortfallsBySource(shortfalls []plan.Shortfall, usage *inventory.Usage) (me
 		positions[key] = len(merged)
 		merged = append(merged, shortfall)
 	}
-	return merged
+	return slices.Clone(merged) // the list is kept, so drop the spare capacity that append has left
 }
 
 // listShortages lists which clusters wait for which machines, including the clusters of other replicas. A cluster gets one entry for each

@@ -183,7 +183,7 @@ func liveMiB() float64 {
 	return float64(stats.HeapAlloc) / (1 << 20)
 }
 
-// The bounds are about 10% above the measured values. One more copy of the list of offerings exceeds them.
+// The bounds are a few percent above the measured values. One more copy of the list of offerings exceeds them.
 func TestBroadNodePoolsShareTheirInstanceTypes(t *testing.T) {
 	const count = 6
 	for _, c := range []struct {

@@ -102,7 +102,8 @@ func (c *catalogue) collect(capacityTypes ...string) []provider.Offering {
 		c.addType(name, capacityTypes)
 	}
 	slices.SortStableFunc(c.offerings, func(a, b provider.Offering) int { return cmp.Compare(a.Name, b.Name) })
-	return slices.CompactFunc(c.offerings, func(a, b provider.Offering) bool { return a.Name == b.Name })
+	unique := slices.CompactFunc(c.offerings, func(a, b provider.Offering) bool { return a.Name == b.Name })
+	return slices.Clone(unique) // the list is kept, so drop the spare capacity that append has left
 }
 
 func (c *catalogue) addType(name string, capacityTypes []string) {
@@ -170,6 +171,7 @@ func (c *catalogue) provisioningTime(t *instanceType) time.Duration {
 
 // addSold adds the offering of a capacity type, if it has a price in any zone.
 func (c *catalogue) addSold(o provider.Offering, t *instanceType, capacityType string) {
+	o.Domains = slices.Grow(o.Domains, len(c.zones))
 	for _, zone := range c.zones {
 		p := pool{instanceType: t.name, capacityType: capacityType, zone: zone.Name}
 		zone.Cost = c.market.prices[p]
