@@ -25,6 +25,9 @@ const (
 	tenantLabel = "example.com/tenant"
 	// urgentClass is the name of a PriorityClass and of a WorkloadPriorityClass.
 	urgentClass = "kueue-urgent"
+	// maxTenants is how many tenants run at a time. Each pass of the check waits for the writes of all of them, so on a busy machine more
+	// tenants make each one's waits time out.
+	maxTenants = 10
 )
 
 // sharedCluster is Kueue, both schedulers, the manager and the autoscaler, for tests that run at the same time.
@@ -100,11 +103,14 @@ func (c *sharedCluster) newTenant(t *testing.T, name string) *tenant {
 	return &tenant{kueueCluster: k, cluster: c}
 }
 
-// runTenants runs all cases at the same time, each as a tenant. They mostly wait, and t.Parallel would run only one for each core.
+// runTenants runs the cases side by side, each as a tenant. They mostly wait, and t.Parallel would run only one for each core.
 func (c *sharedCluster) runTenants(cases map[string]func(*tenant)) {
 	var group sync.WaitGroup
+	running := make(chan struct{}, maxTenants)
 	for _, name := range slices.Sorted(maps.Keys(cases)) {
+		running <- struct{}{}
 		group.Go(func() {
+			defer func() { <-running }()
 			c.t.Run(name, func(t *testing.T) { cases[name](c.newTenant(t, name)) })
 		})
 	}
