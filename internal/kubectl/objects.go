@@ -11,7 +11,6 @@ import (
 	"strings"
 	"sync"
 
-	"golang.org/x/sync/errgroup"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -79,23 +78,23 @@ func readKinds(ctx context.Context, reader client.Reader, kinds []client.ObjectL
 	opts ...client.ListOption) (*objects, error) {
 	opts = append(opts, client.UnsafeDisableDeepCopy)
 	o := &objects{found: map[reflect.Type]map[client.ObjectKey]client.Object{}, unread: map[reflect.Type]error{}, gangs: gangs.NewTracker()}
-	errs := make([]error, len(kinds))
-	group, groupCtx := errgroup.WithContext(ctx)
+	ctx, cancel := context.WithCancel(ctx)
+	var group sync.WaitGroup
+	defer group.Wait()
+	defer cancel()
+	results := make([]chan error, len(kinds))
 	for i, list := range kinds {
-		group.Go(func() error {
-			errs[i] = reader.List(groupCtx, list, opts...)
-			if err := errs[i]; err != nil && (required(list) || !isUnavailable(err)) {
-				return fmt.Errorf("listing %s: %w", nameOf(kindOf(list)), err)
-			}
-			return nil
-		})
+		results[i] = make(chan error, 1)
+		group.Go(func() { results[i] <- reader.List(ctx, list, opts...) })
 	}
-	if err := group.Wait(); err != nil {
-		return nil, err
-	}
+	// The results are taken in order, so that the error does not depend on which answer comes first.
 	for i, list := range kinds {
-		if errs[i] != nil {
-			o.unread[kindOf(list)] = errs[i]
+		err := <-results[i]
+		if err != nil && (required(list) || !isUnavailable(err)) {
+			return nil, fmt.Errorf("listing %s: %w", nameOf(kindOf(list)), err)
+		}
+		if err != nil {
+			o.unread[kindOf(list)] = err
 		} else if err := o.addList(list); err != nil {
 			return nil, err
 		}

@@ -1,6 +1,8 @@
 package kubectl
 
 import (
+	"context"
+	"errors"
 	"strings"
 	"testing"
 
@@ -77,5 +79,28 @@ func TestWhyNeedsThePodsOfTheNamespace(t *testing.T) {
 	c := clusterOf(t, yamlNode("a", ""))
 	c.asTenant()
 	wantLines(t, c.run("why", "job/train", "-n=other"), "error: listing Pods")
-	wantLines(t, c.run("why", "node/a"), "error: listing ")
+	wantLines(t, c.run("why", "node/a"), "error: listing Nodes")
+}
+
+// lateNodes refuses all lists. It answers for Nodes only after it has answered for Pods.
+type lateNodes struct {
+	client.Reader
+	podsRefused chan struct{}
+}
+
+func (r lateNodes) List(_ context.Context, list client.ObjectList, _ ...client.ListOption) error {
+	if _, isPods := list.(*corev1.PodList); isPods {
+		defer close(r.podsRefused)
+	} else {
+		<-r.podsRefused
+	}
+	return errors.New("refused")
+}
+
+func TestTheErrorIsForTheFirstKindAndNotForTheFirstAnswer(t *testing.T) {
+	reader := lateNodes{podsRefused: make(chan struct{})}
+	_, err := readObjects(t.Context(), reader, []client.ObjectList{&corev1.NodeList{}, &corev1.PodList{}})
+	if want := "listing Nodes: refused"; err == nil || err.Error() != want {
+		t.Errorf("got %v, want %s", err, want)
+	}
 }
