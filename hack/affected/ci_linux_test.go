@@ -82,6 +82,25 @@ func TestCIFailsForAFaultOfTheProductWhateverTheBaseline(t *testing.T) {
 	}
 }
 
+func TestEachCloneLintsItsOwnFilesUnderOnePath(t *testing.T) {
+	cache := t.TempDir()
+	var places []string
+	for _, name := range []string{"first", "second"} {
+		p := newPipeline(t)
+		p.commit("name", name)
+		p.write("fake/make", "#!/bin/sh\n"+`[ "$1" != lint ] || echo "$(cat name) $PWD $GOLANGCI_LINT_CACHE" > fake/linted`)
+		out, err := p.shell("XDG_CACHE_HOME=" + cache + " .ci/run > /dev/null 2>&1 && cat fake/linted")
+		place, isOwn := strings.CutPrefix(out, name+" ")
+		if err != nil || !isOwn {
+			t.Fatalf("the %s clone has linted %q: %v", name, out, err)
+		}
+		places = append(places, place)
+	}
+	if places[0] != places[1] {
+		t.Errorf("the clones have different paths or caches: %q", places)
+	}
+}
+
 func TestEachSuiteIsComparedWithItsLastPassOnThisMachine(t *testing.T) {
 	p := newPipeline(t)
 	p.expect(".ci/run", "suite-a")
