@@ -31,7 +31,6 @@ var unusedButNeeded = map[string]string{
 	"drover-autoscaler: patch nodes":                        "taints the simulated nodes of an earlier release; the tests of package kwok do that",
 	"drover-manager: get rollouts.argoproj.io":              "reads maxSurge before it releases the pod of a Rollout; the tests of package rollup do that",
 	"drover-manager: get rollouts/scale.argoproj.io":        "the same, if the pod has a PodDisruptionBudget",
-	"drover-manager: get clusterqueues.kueue.x-k8s.io":      "reads the queue before it releases a pod of Kueue; TestKueueServicesMove does that",
 	"drover-coordinator: create leases.coordination.k8s.io": "the coordinator creates a Lease again that a user has deleted",
 	"drover-coordinator-webhook: create mutatingwebhookconfigurations.admissionregistration.k8s.io named drover-watchgroup": "needed for the apply " +
 		"that creates it, which is a patch in the audit log",
@@ -46,6 +45,7 @@ var usedByChance = map[string]string{
 	"drover-manager: get podgroups.scheduling.run.ai":                    "reads an object that the watch does not have",
 	"drover-manager: get topologies.kai.scheduler":                       "reads an object that the watch does not have",
 	"drover-manager-kueue: get jobsets.jobset.x-k8s.io":                  "reads the stages of a JobSet, if TestKueueKinds runs before",
+	"drover-manager: get clusterqueues.kueue.x-k8s.io":                   "reads the queue before it releases a pod of Kueue, if TestKueueServicesMove runs before",
 	"drover-scheduler: update capacityrequests.fleet.lucy.sh":            "updates the request when the pod has changed",
 	"drover-manager: update capacityrequests.fleet.lucy.sh":              "updates the request when the pod has changed",
 	"drover-manager: patch upcomingnodes.fleet.lucy.sh in fleet-system":  "updates the plan of a machine",
