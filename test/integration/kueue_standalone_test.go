@@ -94,7 +94,6 @@ func startStandalone(t *testing.T) *kueueCluster {
 		t.Fatal(err)
 	}
 	runKueue(t)
-	f := startFleet(t, fleetOptions{kubeScheduler: true, without: []string{"autoscaler", "manager", "scheduler"}})
 	objects := build(t, "kueue-standalone")
 	kinds := []string{"ServiceAccount", "ClusterRole", "ClusterRoleBinding", "Role", "RoleBinding"}
 	var rights strings.Builder
@@ -109,6 +108,14 @@ func startStandalone(t *testing.T) *kueueCluster {
 		fmt.Fprintf(&rights, "---\n%s\n", strings.ReplaceAll(string(object), `"name":"drover-manager`, `"name":"drover-standalone`))
 	}
 	mustApply(t, rights.String())
+	t.Cleanup(func() { // after the fleet has stopped
+		ctx, cancel := cleanupContext()
+		defer cancel()
+		if out, err := kubectlWithInput(ctx, rights.String(), "delete", "-f", "-"); err != nil {
+			t.Errorf("%v\n%s", err, out)
+		}
+	})
+	f := startFleet(t, fleetOptions{kubeScheduler: true, without: []string{"autoscaler", "manager", "scheduler"}})
 
 	config := &configv1alpha1.ManagerConfiguration{}
 	shippedConfig(t, objects, "manager.yaml", config)
