@@ -46,7 +46,7 @@ func (c *consolidation) findBusyNodes() {
 	for _, node := range c.Nodes {
 		for _, need := range node.FullFor {
 			// A refusal is no sign of an unknown rule if the machine has turned out to lack the room, for example because of a DaemonSet.
-			if _, open := inTransit[need]; open && model.FitCount(node.Free, need) > 0 {
+			if _, open := inTransit[need]; open && model.Fits(node.Free, need) {
 				inTransit[need] = true
 			}
 		}

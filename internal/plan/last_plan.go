@@ -84,7 +84,7 @@ func restoreAssignment(p *placer, node *model.Node, headroom []model.PodsOnNode)
 			counts = append(counts, model.PodCount{Need: need, Pods: n})
 		}
 	}
-	slices.SortFunc(counts, model.ByNeed)
+	model.SortByNeed(counts)
 	model.Assign(p.Placement, &node.LostPods, len(counts) < len(node.Machine.Planned))
 	// The node reuses the slice. That is safe, because Place writes no entry before the loop has read it.
 	model.Assign(p.Placement, &node.PodCounts, counts[:0])

@@ -84,7 +84,7 @@ func (m *mover) vacate(from *model.Node, launch bool, guards ...model.Guard) (mo
 		return move{}, false
 	}
 	counts := slices.Clone(from.PodCounts)
-	slices.SortFunc(counts, model.ByNeed)
+	model.SortByNeed(counts)
 	always := []model.Guard{
 		alternatives.KeepsSpotApart(m.Placement, from, counts), m.KeepsSpreads(counts), m.KeepsServices,
 		alternatives.KeepsSavings(m.Placement, from),
@@ -133,7 +133,7 @@ func (m *mover) hasResourcesInTotal(from *model.Node) bool {
 // hasResourcesFor reports whether any node other than from has the resources for a pod of the need. In a full cluster, this test ends most moves
 // before they begin. Free room only shrinks between moves, so each call continues where the last one has found room.
 func (m *mover) hasResourcesFor(need *model.Need, from *model.Node) bool {
-	fits := func(node *model.Node) bool { return !node.Reclaiming() && model.FitCount(node.Free, need) > 0 }
+	fits := func(node *model.Node) bool { return !node.Reclaiming() && model.Fits(node.Free, need) }
 	next := func(start int) int {
 		i := start
 		for i < len(m.destinations) && !fits(m.destinations[i].Node) {

@@ -184,13 +184,14 @@ func newResourceSpace(offerings []capacity.Offering, in *Cluster) *model.Resourc
 			exists[name] = true
 		}
 	}
-	requested := map[corev1.ResourceName]bool{}
+	var requested []corev1.ResourceName
 	for i := range in.Needs {
 		for name, v := range in.Needs[i].Profile.Resources {
-			if v > 0 && exists[name] && name != corev1.ResourcePods {
-				requested[name] = true
+			if v > 0 && name != corev1.ResourcePods && !slices.Contains(requested, name) && exists[name] {
+				requested = append(requested, name)
 			}
 		}
 	}
-	return model.SpaceOf(mathutil.SortedKeys(requested))
+	slices.Sort(requested)
+	return model.SpaceOf(requested)
 }

@@ -165,7 +165,7 @@ func (r spreadRoom) markNeeded(need *model.Need, needed map[*model.Node]bool) {
 	var completeZones, zonesWithRoom []int
 	nodes := 0
 	for i, node := range r.usable {
-		if r.has[i] != need && model.FitCount(r.free[i], need) == 0 {
+		if r.has[i] != need && !model.Fits(r.free[i], need) {
 			continue
 		}
 		if !need.SpreadRules.Nodes && r.retiring.includes(node) && r.has[i] != need {
@@ -179,7 +179,7 @@ func (r spreadRoom) markNeeded(need *model.Need, needed map[*model.Node]bool) {
 			needed[node] = true
 		}
 		// A full node has room again during a rollout.
-		room := model.FitCount(r.free[i], need) > 0 || (node.Machine.RunningKnown && node.PodsOf(need) > node.Machine.Running[need.ID])
+		room := model.Fits(r.free[i], need) || (node.Machine.RunningKnown && node.PodsOf(need) > node.Machine.Running[need.ID])
 		if room && !node.Leaving && !node.Unschedulable() {
 			if running[node.Zone] > 1 || slices.Contains(zonesWithRoom, node.Zone) {
 				completeZones = model.AppendUnique(completeZones, node.Zone)

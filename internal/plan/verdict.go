@@ -20,28 +20,30 @@ const allPlaced = "all pods have a place on nodes that are up"
 // verdicts returns the verdict for each need of the cluster, sorted by ID.
 func verdicts(p *placer, unchanged iter.Seq[*podneeds.Need]) []Verdict {
 	reasons := p.reasons
-	list := make([]Verdict, len(p.Needs), len(p.in.Needs))
-	claimed := make([]int32, len(p.Needs))
+	type placedPods struct{ claimed, inFlight, met int32 }
+	placed := make([]placedPods, len(p.Needs))
 	for _, node := range p.Nodes {
 		for _, count := range node.PodCounts {
 			switch i := count.Need.Index; {
 			case node.Preempts():
-				claimed[i] += count.Pods
+				placed[i].claimed += count.Pods
 			case node.State() == model.StateInFlight:
-				list[i].InFlight += count.Pods
+				placed[i].inFlight += count.Pods
 			default:
-				list[i].Met += count.Pods
+				placed[i].met += count.Pods
 			}
 		}
 	}
-	for i, need := range p.Needs {
-		v := &list[i]
-		v.NeedID = need.ID
-		v.Short = p.Unplaced(need) + claimed[i]
+	list := make([]Verdict, len(p.Needs), len(p.in.Needs))
+	for position, need := range p.SortedByID {
+		i := need.Index
+		claimed := placed[i].claimed
+		v := &list[position]
+		*v = Verdict{NeedID: need.ID, Met: placed[i].met, InFlight: placed[i].inFlight, Short: p.Unplaced(need) + claimed}
 		switch {
-		case claimed[i] > 0:
+		case claimed > 0:
 			v.State = VerdictShort
-			v.Reason = fmt.Sprintf("%d pods wait for nodes that are still in use", claimed[i])
+			v.Reason = fmt.Sprintf("%d pods wait for nodes that are still in use", claimed)
 		case v.Short > 0:
 			why, nearest := shortage{p: p, d: need}.explain()
 			v.State = VerdictShort

@@ -107,7 +107,7 @@ func (need *Need) MovesOnlyTogether() bool {
 // dissolveGroups removes needs from a group that exists only because of their affinity to each other. Such a group lets the planner select a domain
 // with room for all pods. That choice is over once a pod of the set runs, or the group's first node has got no pod. From then on, the pods may run in
 // any domain that has one of them, and the scheduler places the first.
-func dissolveGroups(needs map[string]*Need, tried func(need string) bool) {
+func dissolveGroups(needs []*Need, tried func(need string) bool) {
 	var grouped []*Need
 	for _, need := range needs {
 		if hasSelfAffinity(&need.Profile) {

@@ -19,7 +19,7 @@ const HostnameKey = corev1.LabelHostname
 type Need struct {
 	podneeds.Need
 	Index int // in Problem.Needs
-	byID  int // its position among the needs if they are sorted by ID
+	byID  int // in Problem.SortedByID
 	Unit  *Unit
 	Footprint
 	Unoffered        corev1.ResourceName // a requested resource that no node has
@@ -56,7 +56,7 @@ func newNeed(n *podneeds.Need, space *ResourceSpace, largest Vector) *Need {
 		}
 	}
 	need.Size = size(need.Request, largest)
-	need.ordinary = (need.Unoffered == "" && space.isOrdinary(need.Request)) || isOrdinary(n)
+	need.ordinary = space.isOrdinary(n, need.Request)
 	for _, s := range n.Profile.Spread {
 		for _, key := range []string{s.TopologyKey, corev1.LabelTopologyZone} {
 			if s.WhenUnsatisfiable == corev1.ScheduleAnyway && key != HostnameKey && !slices.Contains(need.SoftSpreadKeys, key) {
@@ -112,10 +112,10 @@ type Unit struct {
 
 // newUnits returns a unit for each group, and for each need without one. They are sorted by priority, then gangs first, as
 // they have the fewest possible places, then by size, then by ID.
-func newUnits(needs map[string]*Need) (units []*Unit) {
+func newUnits(sortedByID []*Need) []*Unit {
+	units := make([]*Unit, 0, len(sortedByID))
 	groups := map[string]*Unit{}
-	for i, id := range mathutil.SortedKeys(needs) {
-		need := needs[id]
+	for i, need := range sortedByID {
 		need.byID = i
 		g := need.Profile.Group
 		if g != nil {

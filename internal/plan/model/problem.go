@@ -2,6 +2,7 @@ package model
 
 import (
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -43,6 +44,8 @@ type Problem struct {
 	Needs   []*Need // in the order in which they are placed
 	Units   []*Unit
 	ByID    map[string]*Need
+	// SortedByID has the same needs as Needs.
+	SortedByID []*Need
 	// Zones are numbered, so that counting nodes by zone is fast.
 	Zones []string
 	// TopologyKeys has the keys of the offerings' domains, such as the zone and the rack, and the keys of their Choices.
@@ -63,13 +66,18 @@ func NewProblem(space *ResourceSpace, limits []Limit) *Problem {
 // had a node for pods of a need.
 func (p *Problem) AddNeeds(needs []podneeds.Need, largest Vector, tried func(need string) bool) {
 	p.ByID = make(map[string]*Need, len(needs))
+	p.SortedByID = make([]*Need, 0, len(needs))
 	for i := range needs {
 		if n := &needs[i]; p.ByID[n.ID] == nil {
-			p.ByID[n.ID] = newNeed(n, p.Space, largest)
+			need := newNeed(n, p.Space, largest)
+			p.ByID[n.ID] = need
+			p.SortedByID = append(p.SortedByID, need)
 		}
 	}
-	dissolveGroups(p.ByID, tried)
-	p.Units = newUnits(p.ByID)
+	slices.SortFunc(p.SortedByID, func(a, b *Need) int { return strings.Compare(a.ID, b.ID) }) // a roll-up has nearly this order
+	dissolveGroups(p.SortedByID, tried)
+	p.Units = newUnits(p.SortedByID)
+	p.Needs = make([]*Need, 0, len(p.SortedByID))
 	for _, unit := range p.Units {
 		for _, need := range unit.Needs {
 			need.Index = len(p.Needs)
@@ -100,7 +108,7 @@ func (p *Problem) Finish(shapes *Shapes) {
 	}
 	for _, need := range p.Needs {
 		canRunPods := func(pool *Pool) bool {
-			return pool.Shape.AcceptsPods(need) && FitCount(pool.Shape.Room, need) > 0 && !pool.Shape.conflictsWithDaemons(need)
+			return pool.Shape.AcceptsPods(need) && Fits(pool.Shape.Room, need) && !pool.Shape.conflictsWithDaemons(need)
 		}
 		mayConflict := len(need.AntiAffinities)+len(need.memberOf) > 0
 		need.onlyProvenDaemons = mayConflict && !slices.ContainsFunc(p.Shortlist, canRunPods)
@@ -121,10 +129,10 @@ func (p *Problem) ZoneOf(labels ...map[string]string) int {
 func (p *Problem) excludedByExpected(need *Need) (excluded bool) {
 	for _, pool := range p.Shortlist {
 		if shape := pool.Shape; shape.AcceptsPods(need) {
-			if FitCount(shape.Room, need) > 0 {
+			if Fits(shape.Room, need) {
 				return false
 			}
-			excluded = excluded || FitCount(shape.certain, need) > 0
+			excluded = excluded || Fits(shape.certain, need)
 		}
 	}
 	return excluded

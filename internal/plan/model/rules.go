@@ -34,6 +34,8 @@ type PodSet struct {
 	// Name is the set's name in the roll-up. It is set only if DaemonSets may be in the set.
 	Name  string
 	Needs map[*Need]bool
+	// ruleKeys are the topology keys of the rules that count the set.
+	ruleKeys []string
 }
 
 // SpreadConstraint is a hard spread constraint.
@@ -98,35 +100,72 @@ func (r *Rule) podsOn(node *Node) (n int32) {
 	return n
 }
 
-// relation is how the needs of a set relate to a term of the roll-up.
-type relation int
+// ruleResolver resolves the names of the roll-up's sets to needs.
+type ruleResolver map[string]*namedSet
 
-const (
-	// allPods: the term selects all of their pods.
-	allPods relation = iota
-	// somePods: it selects at least one. A plan does not know which places of a need these have.
-	somePods
-	// owners: they have the term as anti-affinity.
-	owners
-)
-
-// ruleResolver resolves the names of sets to needs.
-type ruleResolver struct {
-	related map[setName][]*Need
-	// avoidedBy has the topology keys of all anti-affinity, by set.
-	avoidedBy map[string][]string
-	// foreign has the terms of anti-affinity that belong to pods outside of the term's set.
-	foreign map[podneeds.PodTerm]bool
-	sets    map[setName]*PodSet
-	terms   map[Term]bool
+// namedSet has the needs that relate to a set of the roll-up.
+type namedSet struct {
+	// whole has the needs whose pods are all in the set. partial has those with at least one pod there. A plan does not know which places of a
+	// need these pods have.
+	whole, partial relatedNeeds
+	avoiders       []*avoiders
 }
 
-type setName struct {
-	relation
-	name string
-	key  string // for owners
-	// headroom is true if the set includes headroom. The scheduler does not count headroom, so only the rules of headroom do.
-	headroom bool
+// avoiders are the needs that have an anti-affinity to a set, by one topology key.
+type avoiders struct {
+	relatedNeeds
+	key string
+	// foreign is true if the pods of one of them are outside of the set.
+	foreign bool
+}
+
+// relatedNeeds are needs from which a PodSet is made when the first rule counts them.
+type relatedNeeds struct {
+	name                          string // for PodSet.Name
+	needs                         []*Need
+	withHeadroom, withoutHeadroom *PodSet
+}
+
+func (r *relatedNeeds) add(need *Need) { r.needs = append(r.needs, need) }
+
+// countedBy returns the set that the rules of a need count. The scheduler does not count headroom, so only the rules of headroom do.
+func (r *relatedNeeds) countedBy(need *Need) *PodSet {
+	set := &r.withoutHeadroom
+	if need.Headroom > 0 {
+		set = &r.withHeadroom
+	}
+	if *set != nil {
+		return *set
+	}
+	members := make(map[*Need]bool, len(r.needs))
+	for _, other := range r.needs {
+		if need.Headroom > 0 || other.Headroom == 0 {
+			members[other] = true
+		}
+	}
+	*set = &PodSet{Name: r.name, Needs: members}
+	return *set
+}
+
+func (b ruleResolver) set(name string) *namedSet {
+	set := b[name]
+	if set == nil {
+		set = &namedSet{whole: relatedNeeds{name: name}, partial: relatedNeeds{name: name}}
+		b[name] = set
+	}
+	return set
+}
+
+func (b ruleResolver) avoidersOf(t podneeds.PodTerm) *avoiders {
+	set := b.set(t.Set)
+	for _, known := range set.avoiders {
+		if known.key == t.TopologyKey {
+			return known
+		}
+	}
+	added := &avoiders{key: t.TopologyKey}
+	set.avoiders = append(set.avoiders, added)
+	return added
 }
 
 // setRules sets the rules of all needs.
@@ -135,13 +174,7 @@ func setRules(needs []*Need) {
 	for _, need := range needs {
 		memberships += len(need.Sets)
 	}
-	b := ruleResolver{
-		related:   make(map[setName][]*Need, 2*memberships), // most sets have all pods of a need, and so also some
-		avoidedBy: make(map[string][]string, memberships),
-		foreign:   map[podneeds.PodTerm]bool{},
-		sets:      make(map[setName]*PodSet, memberships),
-		terms:     make(map[Term]bool, memberships),
-	}
+	b := make(ruleResolver, memberships)
 	selectedBy := make([][]podneeds.Membership, len(needs))
 	for i, need := range needs {
 		selectedBy[i] = b.addMemberships(need)
@@ -175,13 +208,6 @@ func setAffinityTerms(needs []*Need) {
 // addMemberships records which sets contain pods of the need, and returns them. Unless the roll-up says otherwise, the pods are in the sets of their
 // own hard spread constraints, and of their affinity and anti-affinity to themselves.
 func (b ruleResolver) addMemberships(need *Need) []podneeds.Membership {
-	relate := func(n setName) { b.related[n] = append(b.related[n], need) }
-	avoid := func(t podneeds.PodTerm) {
-		relate(setName{relation: owners, name: t.Set, key: t.TopologyKey})
-		if !slices.Contains(b.avoidedBy[t.Set], t.TopologyKey) {
-			b.avoidedBy[t.Set] = append(b.avoidedBy[t.Set], t.TopologyKey)
-		}
-	}
 	sets := slices.Clip(need.Sets)
 	own := func(name string) {
 		if !slices.ContainsFunc(sets, func(m podneeds.Membership) bool { return m.Set == name }) {
@@ -195,11 +221,12 @@ func (b ruleResolver) addMemberships(need *Need) []podneeds.Membership {
 	}
 	for _, a := range need.Profile.AntiAffinity {
 		own(a.Set)
-		avoid(podneeds.PodTerm(a))
+		b.avoidersOf(podneeds.PodTerm(a)).add(need)
 	}
 	for _, t := range need.Profile.Avoids {
-		b.foreign[t] = true
-		avoid(t)
+		foreigners := b.avoidersOf(t)
+		foreigners.foreign = true
+		foreigners.add(need)
 	}
 	for _, t := range need.Profile.Joins {
 		if hasSelfAffinity(&need.Profile) {
@@ -207,11 +234,12 @@ func (b ruleResolver) addMemberships(need *Need) []podneeds.Membership {
 		}
 	}
 	for _, m := range sets {
+		set := b.set(m.Set)
 		if m.Pods >= need.Count {
-			relate(setName{relation: allPods, name: m.Set})
+			set.whole.add(need)
 		}
 		if m.Pods > 0 {
-			relate(setName{relation: somePods, name: m.Set})
+			set.partial.add(need)
 		}
 		if m.Pods >= need.Count || (need.Pending > 0 && m.Pending >= need.Pending) {
 			need.memberOf = append(need.memberOf, m.Set)
@@ -220,26 +248,8 @@ func (b ruleResolver) addMemberships(need *Need) []podneeds.Membership {
 	return sets
 }
 
-func (b ruleResolver) set(need *Need, n setName) *PodSet {
-	needs := b.related[n]
-	n.headroom = need.Headroom > 0
-	if b.sets[n] == nil {
-		s := &PodSet{Needs: make(map[*Need]bool, len(needs))}
-		if n.relation != owners {
-			s.Name = n.name
-		}
-		for _, other := range needs {
-			if n.headroom || other.Headroom == 0 {
-				s.Needs[other] = true
-			}
-		}
-		b.sets[n] = s
-	}
-	return b.sets[n]
-}
-
-// rule returns a rule of the need, and ties the pods that it counts to their domains.
-func (b ruleResolver) rule(need *Need, t Term, others map[string]int32) Rule {
+// newRule returns a rule of the need, and ties the pods that it counts to their domains.
+func newRule(need *Need, t Term, others map[string]int32) Rule {
 	tie := func(need *Need) {
 		if t.Key == HostnameKey {
 			need.TiedToNode = true
@@ -249,8 +259,8 @@ func (b ruleResolver) rule(need *Need, t Term, others map[string]int32) Rule {
 		}
 	}
 	tie(need)
-	if !b.terms[t] {
-		b.terms[t] = true
+	if !slices.Contains(t.ruleKeys, t.Key) {
+		t.ruleKeys = append(t.ruleKeys, t.Key)
 		for other := range t.Needs {
 			tie(other)
 			if t.Key != HostnameKey {
@@ -273,11 +283,13 @@ func (b ruleResolver) addSpreads(need *Need) {
 		if c.WhenUnsatisfiable == corev1.ScheduleAnyway {
 			continue
 		}
-		counted := &PodSet{Needs: map[*Need]bool{need: true}}
-		if c.Set != "" {
-			counted = b.set(need, setName{relation: allPods, name: c.Set})
+		var counted *PodSet
+		if c.Set == "" {
+			counted = &PodSet{Needs: map[*Need]bool{need: true}}
+		} else {
+			counted = b.set(c.Set).whole.countedBy(need)
 		}
-		rule := b.rule(need, Term{PodSet: counted, Key: c.TopologyKey}, need.Elsewhere[c.TopologyKey])
+		rule := newRule(need, Term{PodSet: counted, Key: c.TopologyKey}, need.Elsewhere[c.TopologyKey])
 		s := &SpreadConstraint{Rule: rule, Spread: c}
 		switch {
 		case s.Key != HostnameKey:
@@ -296,12 +308,12 @@ func (b ruleResolver) addSpreads(need *Need) {
 func (b ruleResolver) addTerms(need *Need, selectedBy []podneeds.Membership) {
 	var own []podneeds.PodTerm
 	avoid := func(t podneeds.PodTerm, others map[string]int32) {
-		n := setName{relation: allPods, name: t.Set}
+		avoided := &b.set(t.Set).whole
 		if t.TopologyKey == HostnameKey {
-			n.relation = somePods
+			avoided = &b.set(t.Set).partial
 		}
 		own = append(own, t)
-		need.AntiAffinities = append(need.AntiAffinities, b.rule(need, Term{PodSet: b.set(need, n), Key: t.TopologyKey}, others))
+		need.AntiAffinities = append(need.AntiAffinities, newRule(need, Term{PodSet: avoided.countedBy(need), Key: t.TopologyKey}, others))
 	}
 	for _, a := range need.Profile.AntiAffinity {
 		if t := podneeds.PodTerm(a); len(need.Sets) > 0 || t.TopologyKey == HostnameKey {
@@ -314,12 +326,11 @@ func (b ruleResolver) addTerms(need *Need, selectedBy []podneeds.Membership) {
 		avoid(t, need.Others[t])
 	}
 	for _, m := range selectedBy {
-		for _, key := range b.avoidedBy[m.Set] {
-			selects := slices.Contains(need.memberOf, m.Set) || (key == HostnameKey && m.Pods > 0)
-			t := podneeds.PodTerm{TopologyKey: key, Set: m.Set}
-			if selects && (b.foreign[t] || !slices.Contains(own, t)) {
-				others := b.set(need, setName{relation: owners, name: m.Set, key: key})
-				need.AntiAffinities = append(need.AntiAffinities, b.rule(need, Term{PodSet: others, Key: key}, nil))
+		for _, others := range b.set(m.Set).avoiders {
+			selects := slices.Contains(need.memberOf, m.Set) || (others.key == HostnameKey && m.Pods > 0)
+			t := podneeds.PodTerm{TopologyKey: others.key, Set: m.Set}
+			if selects && (others.foreign || !slices.Contains(own, t)) {
+				need.AntiAffinities = append(need.AntiAffinities, newRule(need, Term{PodSet: others.countedBy(need), Key: others.key}, nil))
 			}
 		}
 	}
@@ -328,10 +339,10 @@ func (b ruleResolver) addTerms(need *Need, selectedBy []podneeds.Membership) {
 		for _, domain := range need.Barred[key] {
 			pods[domain] = 1
 		}
-		need.AntiAffinities = append(need.AntiAffinities, b.rule(need, Term{PodSet: &PodSet{}, Key: key}, pods))
+		need.AntiAffinities = append(need.AntiAffinities, newRule(need, Term{PodSet: &PodSet{}, Key: key}, pods))
 	}
 	for _, t := range need.Profile.Joins {
-		need.Affinities = append(need.Affinities, b.rule(need, Term{PodSet: b.set(need, setName{relation: allPods, name: t.Set}), Key: t.TopologyKey},
-			need.Others[t]))
+		joined := b.set(t.Set).whole.countedBy(need)
+		need.Affinities = append(need.Affinities, newRule(need, Term{PodSet: joined, Key: t.TopologyKey}, need.Others[t]))
 	}
 }

@@ -27,12 +27,16 @@ type Replica struct {
 // It returns the last node of each service whose other replicas an earlier consolidation is moving. The pods of these nodes must not move yet,
 // because it is not known where the other replicas will run.
 func (p *Placement) TrackReplicas() (lastNodes []*Node) {
-	p.replicas = map[*Node][]*Replica{}
-	services := map[podneeds.ServiceID][]*Replica{}
-	for _, node := range p.Nodes[:len(p.Machines)] {
-		for _, id := range mathutil.SortedKeys(node.Machine.Replicas) {
-			if need := p.ByID[node.Machine.Replicas[id]]; need != nil {
-				services[id] = append(services[id], &Replica{Need: need, From: node, at: node})
+	machines := p.Nodes[:len(p.Machines)]
+	p.replicas = make(map[*Node][]*Replica, len(machines))
+	services := make(map[podneeds.ServiceID][]*Replica, len(p.Needs))
+	for _, node := range machines {
+		if len(node.Machine.Replicas) > 0 {
+			p.replicas[node] = make([]*Replica, 0, len(node.Machine.Replicas))
+		}
+		for service, needID := range node.Machine.Replicas {
+			if need := p.ByID[needID]; need != nil {
+				services[service] = append(services[service], &Replica{Need: need, From: node, at: node})
 			}
 		}
 	}
@@ -45,8 +49,8 @@ func (p *Placement) TrackReplicas() (lastNodes []*Node) {
 			r.Service = service
 			p.replicas[r.From] = append(p.replicas[r.From], r)
 		}
-		if nodes := service[0].ServiceNodes(); len(nodes) == 1 {
-			lastNodes = append(lastNodes, nodes[0])
+		if node, several := service[0].serviceNode(); node != nil && !several {
+			lastNodes = append(lastNodes, node)
 		}
 	}
 	return lastNodes
@@ -70,8 +74,28 @@ func (r *Replica) ServiceNodes() (nodes []*Node) {
 	return nodes
 }
 
+// serviceNode returns the first of ServiceNodes, or nil, and whether there are several.
+func (r *Replica) serviceNode() (first *Node, several bool) {
+	for _, other := range r.Service {
+		if other.at == first || !other.hasPlace() {
+			continue
+		}
+		if first != nil {
+			return first, true
+		}
+		first = other.at
+	}
+	return first, false
+}
+
 // NeedsNode reports whether the replica has lost its place, and its service has fewer than two nodes.
-func (r *Replica) NeedsNode() bool { return !r.hasPlace() && len(r.ServiceNodes()) < 2 }
+func (r *Replica) NeedsNode() bool {
+	if r.hasPlace() {
+		return false
+	}
+	_, several := r.serviceNode()
+	return !several
+}
 
 // DisplacedReplicas returns the replicas that had their place on a node, and now need another one.
 func (p *Placement) DisplacedReplicas(node *Node) (displaced []*Replica) {

@@ -2,7 +2,6 @@ package model
 
 import (
 	"math"
-	"math/bits"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -89,20 +88,27 @@ func (v Vector) PartWithin(free Vector) float64 {
 	return part
 }
 
-// FitCount returns how many pods of the need fit into free, by resources.
-func FitCount(free Vector, need *Need) int32 {
+// Fits reports whether a pod of the need fits into free, by resources.
+func Fits(free Vector, need *Need) bool {
 	for _, i := range need.RequestedIndexes {
 		if free[i] < need.Request[i] {
-			return 0 // most nodes are full, and divisions are slow
+			return false
 		}
 	}
-	n := int64(ManyPods)
-	for _, i := range slices.Backward(need.RequestedIndexes) { // the number of pods is rarely the limit
-		if high, low := bits.Mul64(uint64(n), uint64(need.Request[i])); high > 0 || low > uint64(free[i]) {
-			n = free[i] / need.Request[i]
-		}
+	return true
+}
+
+// FitCount returns how many pods of the need fit into free, by resources.
+func FitCount(free Vector, need *Need) int32 {
+	if !Fits(free, need) {
+		return 0
 	}
-	return int32(n)
+	pods := int64(ManyPods)
+	for _, i := range need.RequestedIndexes {
+		// Many processors divide floats several times faster than integers. The result is exact below 2^53, which is more than Unlimited.
+		pods = min(pods, int64(float64(free[i])/float64(need.Request[i])))
+	}
+	return int32(pods)
 }
 
 // subtract subtracts a request. The amounts are capped to avoid an overflow.

@@ -118,7 +118,7 @@ func (s *evenSplit) replace(replaced []*model.Node, accepting string) bool {
 	for need, n := range podsByNeed {
 		s.podCounts = append(s.podCounts, model.PodCount{Need: need, Pods: n})
 	}
-	slices.SortFunc(s.podCounts, model.ByNeed)
+	model.SortByNeed(s.podCounts)
 	s.limit *= 1 + maxPremium
 	return s.TryProposal(s.ProposeReplacement(replaced, func() []*model.Node {
 		var pools []*model.Pool // of one offering
