@@ -108,6 +108,8 @@ type row struct {
 	omitted bool
 	// hasRules: it has a hard rule between pods.
 	hasRules bool
+	// ownSets is profile.ownSets().
+	ownSets []string
 	// podless counts by namespace the part of count whose labels are unknown: headroom, and requests without a pod.
 	podless counter[string]
 	// shares counts its other pods by set.

@@ -2,7 +2,6 @@ package podneeds
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -69,9 +68,8 @@ func takeCensus(x *podSets, v *views, s *Snapshot, rows []*row, daemonSets []*da
 		d.Sets = sortedUnique(slices.DeleteFunc(d.Sets, func(set string) bool { return !used.Has(set) }))
 	}
 	for i, w := range described {
-		own := w.profile.ownSets()
 		for _, m := range all[i] {
-			if used.Has(m.Set) || slices.Contains(own, m.Set) {
+			if used.Has(m.Set) || slices.Contains(w.ownSets, m.Set) {
 				c.members[w] = append(c.members[w], m)
 			}
 		}
@@ -149,18 +147,19 @@ func censusSize(n *Need) int {
 // memberships returns the sets that have pods of the row, and its own sets even if they have none, sorted. Pods are in their own sets
 // unless their labels and the selector are known. A request can name any set, but is never in one that leaves out its namespace.
 func (c *census) memberships(w *row) []Membership {
-	bySet := map[string]*Membership{}
-	for _, set := range w.profile.ownSets() {
-		switch {
+	var all []Membership
+	for _, set := range w.ownSets {
+		all = append(all, Membership{Set: set})
+		own := &all[len(all)-1]
+		switch known := c.sets.byID[set]; {
 		case set == podset.Nothing:
-			bySet[set] = &Membership{Set: set}
-		case c.sets.byID[set] == nil:
-			bySet[set] = &Membership{Set: set, Pods: w.count, Pending: w.pending}
+		case known == nil:
+			own.Pods = w.count
+			own.Pending = w.pending
 		default:
-			bySet[set] = &Membership{Set: set}
 			for namespace, n := range w.podless {
-				if c.sets.byID[set].Covers(namespace, c.sets.namespaces[namespace]) {
-					bySet[set].Pods += n
+				if known.Covers(namespace, c.sets.namespaces[namespace]) {
+					own.Pods += n
 				}
 			}
 		}
@@ -169,18 +168,19 @@ func (c *census) memberships(w *row) []Membership {
 		if share.unrequested && !w.countsUnrequested(share.queue) {
 			continue
 		}
-		m := entryOf(bySet, share.set.Set, Membership{Set: share.set.Set})
-		m.Pods += n
+		at, listed := slices.BinarySearchFunc(all, share.set.Set, compareToSet)
+		if !listed {
+			all = slices.Insert(all, at, Membership{Set: share.set.Set})
+		}
+		all[at].Pods += n
 		if share.pending {
-			m.Pending += n
+			all[at].Pending += n
 		}
 	}
-	var out []Membership
-	for _, set := range slices.Sorted(maps.Keys(bySet)) {
-		out = append(out, *bySet[set])
-	}
-	return out
+	return all
 }
+
+func compareToSet(m Membership, set string) int { return cmp.Compare(m.Set, set) }
 
 // elsewhere returns Need.Elsewhere.
 func (c *census) elsewhere(w *row) (out map[string]map[string]int32) {
@@ -207,7 +207,13 @@ func (w *row) origin() *Profile {
 	if len(w.origins) == 0 {
 		return &w.profile
 	}
-	return &slices.MinFunc(slices.Collect(maps.Keys(w.origins)), func(a, b *row) int { return cmp.Compare(a.id, b.id) }).profile
+	var first *row
+	for origin := range w.origins {
+		if first == nil || origin.id < first.id {
+			first = origin
+		}
+	}
+	return &first.profile
 }
 
 // others returns Need.Others. By host name, static nodes matter only as proof that pods to join exist, so it lists at most one.
@@ -261,7 +267,7 @@ func (c *census) locates(p party, q question) bool {
 
 // member returns the row's entry of Need.Sets for a set.
 func (c *census) member(w *row, set string) (m Membership, sent bool) {
-	at, sent := slices.BinarySearchFunc(c.members[w], set, func(m Membership, set string) int { return cmp.Compare(m.Set, set) })
+	at, sent := slices.BinarySearchFunc(c.members[w], set, compareToSet)
 	if sent {
 		m = c.members[w][at]
 	}

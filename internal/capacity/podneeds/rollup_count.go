@@ -217,7 +217,7 @@ func (r *Rollup) acquire(p Profile) (*row, error) {
 		}
 		w = &row{id: id, profile: p.WithMinCount(0), size: sent.Size(), minCounts: counter[int32]{}, namespaces: counter[string]{},
 			queues: map[queue]*waiting{}, hasRules: p.hasHardRules(), shares: counter[rowShare]{}, origins: counter[*row]{},
-			podless: counter[string]{}, volumes: counter[int32]{}}
+			ownSets: p.ownSets(), podless: counter[string]{}, volumes: counter[int32]{}}
 		r.rows[id] = w
 	}
 	w.refs++

@@ -17,13 +17,12 @@ type setCosts map[string]*entry
 
 // addRow does not charge a row's entries for its own sets: Profile.Size has room for them.
 func (c setCosts) addRow(w *row, in []Membership) {
-	own := w.profile.ownSets()
 	for _, m := range in {
-		if !slices.Contains(own, m.Set) {
+		if !slices.Contains(w.ownSets, m.Set) {
 			c.of(m.Set).size += perEntry
 		}
 	}
-	named := own
+	named := slices.Clip(w.ownSets)
 	for _, t := range slices.Concat(w.profile.Joins, w.profile.Avoids) {
 		named = append(named, t.Set)
 	}

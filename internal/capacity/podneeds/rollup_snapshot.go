@@ -127,6 +127,9 @@ func (w *row) need() Need {
 // usualVolumes returns the most volumes of a pod. Volumes are no part of a profile, so it is 0 if few of the pods to place have any. It is
 // also 0 for pods that have to share a node.
 func (w *row) usualVolumes() int32 {
+	if len(w.volumes) == 0 {
+		return 0
+	}
 	const oneIn = 4
 	pods := cmp.Or(w.pending, w.count)
 	for _, q := range w.queues {

@@ -78,8 +78,8 @@ func (x *views) of(origin, p *Profile, s Spread) *view {
 	}
 	known := x.byID[string(e)]
 	if known == nil {
-		known = &v
-		v.static = x.staticDomains(&v)
+		known = new(v) // not &v, which would allocate in each call
+		known.static = x.staticDomains(known)
 		x.byID[string(e)] = known
 	}
 	known.used = true
