@@ -13,21 +13,19 @@ type step struct {
 	view  View
 	sets  map[setKey]costRule
 	costs map[string]int32 // by node
-	// staying has the results of stays.
-	staying map[string]bool
-	// positions is the memory that replicasByNode uses for each ReplicaSet.
-	positions map[string]int
+	// byName has the results of nodeNamed. counted has those with replicas of the ReplicaSet that countReplicas has examined last.
+	byName  map[string]*nodeReplicas
+	counted []*nodeReplicas
 }
 
-// stays reports whether a node exists, and neither retires nor leaves.
-func (s *step) stays(name string) bool {
-	stays, known := s.staying[name]
-	if !known {
+func (s *step) nodeNamed(name string) *nodeReplicas {
+	known := s.byName[name]
+	if known == nil {
 		node := s.view.Node(name)
-		stays = node != nil && !leaves(node) && s.figuresFor(node) == nil
-		s.staying[name] = stays
+		known = &nodeReplicas{name: name, stays: node != nil && !leaves(node) && s.figuresFor(node) == nil}
+		s.byName[name] = known
 	}
-	return stays
+	return known
 }
 
 // figuresFor returns nil if the node is not retiring.
