@@ -31,7 +31,7 @@ const launcherArgument = "launch"
 
 const (
 	// A command that takes less CPU time than shortRun is run shortRuns times, as single times can differ by a half.
-	shortRun  = 3 * time.Second
+	shortRun  = 20 * time.Second
 	shortRuns = 5
 )
 
