@@ -34,12 +34,11 @@ func verdicts(p *placer, unchanged iter.Seq[*podneeds.Need]) []Verdict {
 			}
 		}
 	}
-	list := make([]Verdict, len(p.Needs), len(p.in.Needs))
-	for position, need := range p.SortedByID {
+	list := make([]Verdict, 0, len(p.in.Needs))
+	for _, need := range p.SortedByID { // so that the sort below has little to do
 		i := need.Index
 		claimed := placed[i].claimed
-		v := &list[position]
-		*v = Verdict{NeedID: need.ID, Met: placed[i].met, InFlight: placed[i].inFlight, Short: p.Unplaced(need) + claimed}
+		v := Verdict{NeedID: need.ID, Met: placed[i].met, InFlight: placed[i].inFlight, Short: p.Unplaced(need) + claimed}
 		switch {
 		case claimed > 0:
 			v.State = VerdictShort
@@ -66,6 +65,7 @@ func verdicts(p *placer, unchanged iter.Seq[*podneeds.Need]) []Verdict {
 			v.State = VerdictMet
 			v.Reason = allPlaced
 		}
+		list = append(list, v)
 	}
 	for n := range unchanged {
 		list = append(list, Verdict{NeedID: n.ID, State: VerdictMet, Met: max(n.Count, 0), Reason: allPlaced})

@@ -8,6 +8,8 @@ import (
 // Footprint is what a pod of a need takes of a node, and what it costs at least.
 type Footprint struct {
 	Request Vector
+	// ordinary is true if the pod requests nothing but cores, memory and disk.
+	ordinary bool
 	// minCost is the minimum cost of one pod. minCostByTier has it for the nodes of each tier and higher ones; 0 if there are none.
 	minCost       float64
 	minCostByTier []float64

@@ -39,16 +39,16 @@ type classInTier struct {
 	tier int
 }
 
-// usesAnyRoom reports whether further pods of a need take free room of any size.
-func usesAnyRoom(n *podneeds.Need) bool {
+// usesAnyRoom reports whether further pods of a need take free room of any size, and need nothing but cores, memory and disk.
+func usesAnyRoom(n *podneeds.Need, f *Footprint) bool {
 	byNode := func(s podneeds.Spread) bool {
 		return s.TopologyKey == HostnameKey && s.WhenUnsatisfiable == corev1.DoNotSchedule
 	}
 	dependsOnOtherPods := slices.ContainsFunc(n.Profile.Spread, byNode) || len(n.Profile.AntiAffinity)+len(n.Profile.Joins) > 0 || n.Profile.Group != nil
-	return !dependsOnOtherPods && n.Headroom == 0
+	return !dependsOnOtherPods && n.Headroom == 0 && f.ordinary
 }
 
-// isOrdinary reports whether the pods of a need request nothing but cores, memory and disk. request is the need's request in this space.
+// isOrdinary returns Footprint.ordinary. request is the need's request in this space.
 func (s *ResourceSpace) isOrdinary(n *podneeds.Need, request Vector) bool {
 	if request[UnofferedIndex] > 0 { // only the profile has the names of such resources
 		for name, amount := range n.Profile.Resources {
@@ -85,10 +85,7 @@ func (p *Problem) estimateGrowth(nodes classInTier) expectedGrowth {
 	requests := make([]float64, len(p.Space.Names))
 	add := func(n *podneeds.Need, f *Footprint) {
 		price := f.minCostIn(nodes.tier)
-		if price == 0 || !usesAnyRoom(n) || !p.Space.isOrdinary(n, f.Request) {
-			return
-		}
-		if !n.Profile.MatchesLabels(nodes.Labels) || !podneeds.Tolerates(n.Profile.Tolerations, nodes.Taints) {
+		if price == 0 || !usesAnyRoom(n, f) || !n.Profile.MatchesLabels(nodes.Labels) || !podneeds.Tolerates(n.Profile.Tolerations, nodes.Taints) {
 			return
 		}
 		pods += float64(n.Count)
@@ -154,7 +151,7 @@ func (p *Placement) GrowthShareOf(node *Node) (GrowthShare, bool) {
 	if share.Fraction*expected.maxPods < 1 || !p.Spend(len(p.Machines)) {
 		return share, false
 	}
-	if node.HasNeed(func(need *Need) bool { return need.ordinary && usesAnyRoom(&need.Need) }) {
+	if node.HasNeed(func(need *Need) bool { return usesAnyRoom(&need.Need, &need.Footprint) }) {
 		return share, true
 	}
 	for _, other := range p.Nodes[:len(p.Machines)] {

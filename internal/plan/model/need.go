@@ -25,7 +25,6 @@ type Need struct {
 	Unoffered        corev1.ResourceName // a requested resource that no node has
 	RequestedIndexes []int               // the indexes of the requested resources
 	Size             float64
-	ordinary         bool // the result of isOrdinary
 	Rules
 	// SoftSpreadKeys are the topology keys of the soft spread constraints, except the host name. They include the zone if there is any such constraint.
 	SoftSpreadKeys []string

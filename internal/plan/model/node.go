@@ -138,23 +138,23 @@ func (count PodCount) Running() int32 { return count.running }
 func ByNeed(a, b PodCount) int { return cmp.Compare(a.Need.Index, b.Need.Index) }
 
 // SortByNeed sorts pod counts in the order of ByNeed.
-func SortByNeed(counts []PodCount) { sortByRank(counts, func(need *Need) int { return need.Index }) }
+func SortByNeed(counts []PodCount) { sortByKey(counts, func(need *Need) int { return need.Index }) }
 
-// sortByRank sorts pod counts by a number of their needs. Each plan sorts the pod counts of all nodes several times. Sorting integers takes a
+// sortByKey sorts pod counts by a number of their needs. Each plan sorts the pod counts of all nodes several times. Sorting integers takes a
 // third of the time of slices.SortFunc, which would read two needs for each comparison.
-func sortByRank(counts []PodCount, rank func(*Need) int) {
-	const usualCounts = 64 // so many are on the stack
-	order := make([]int64, 0, usualCounts)
+func sortByKey(counts []PodCount, key func(*Need) int) {
+	const usualCounts = 64                 // so many are on the stack
+	order := make([]int64, 0, usualCounts) // the key is in the upper 32 bits, and the position in the lower
 	for position, count := range counts {
-		order = append(order, int64(rank(count.Need))<<32|int64(position))
+		order = append(order, int64(key(count.Need))<<32|int64(position))
 	}
 	if slices.IsSorted(order) {
 		return
 	}
 	slices.Sort(order)
 	unsorted := append(make([]PodCount, 0, usualCounts), counts...)
-	for i, rankAndPosition := range order {
-		counts[i] = unsorted[rankAndPosition&math.MaxUint32]
+	for i, entry := range order {
+		counts[i] = unsorted[entry&math.MaxUint32]
 	}
 }
 
@@ -166,13 +166,13 @@ func (node *Node) RunsAsPlanned() bool {
 
 // SortPodCountsByID sorts the node's pod counts by the IDs of their needs.
 func (node *Node) SortPodCountsByID() {
-	sortByRank(node.PodCounts, func(need *Need) int { return need.byID })
+	sortByKey(node.PodCounts, func(need *Need) int { return need.byID })
 }
 
 // SortPodCountsAsAfterFailedMove sorts the pod counts in the reverse order of ByNeed, as undoing a move does. Their order breaks ties. So after this
 // call, the plan is the same whether a move that must fail was tried or skipped.
 func (node *Node) SortPodCountsAsAfterFailedMove() {
-	sortByRank(node.PodCounts, func(need *Need) int { return -need.Index })
+	sortByKey(node.PodCounts, func(need *Need) int { return -need.Index })
 }
 
 // PodsOnNode is a pod count on a node.

@@ -43,8 +43,8 @@ type Problem struct {
 	Drained int
 	Needs   []*Need // in the order in which they are placed
 	Units   []*Unit
-	ByID    map[string]*Need
-	// SortedByID has the same needs as Needs.
+	// ByID and SortedByID have the same needs as Needs: as a map, and sorted by ID.
+	ByID       map[string]*Need
 	SortedByID []*Need
 	// Zones are numbered, so that counting nodes by zone is fast.
 	Zones []string
@@ -148,7 +148,7 @@ func (p *Problem) setAllPrices() {
 			continue
 		}
 		for _, rank := range need.ranks {
-			need.byRank = append(need.byRank, rankedFootprint{Footprint: &Footprint{Request: need.Request}, need: need, rank: rank})
+			need.byRank = append(need.byRank, rankedFootprint{Footprint: &Footprint{Request: need.Request, ordinary: need.ordinary}, need: need, rank: rank})
 		}
 		footprints = append(footprints, need.byRank...)
 	}

@@ -34,7 +34,7 @@ type PodSet struct {
 	// Name is the set's name in the roll-up. It is set only if DaemonSets may be in the set.
 	Name  string
 	Needs map[*Need]bool
-	// ruleKeys are the topology keys of the rules that count the set.
+	// ruleKeys are the topology keys of the rules that count the set, so that newRule ties its needs only once for each key.
 	ruleKeys []string
 }
 
@@ -105,10 +105,10 @@ type ruleResolver map[string]*namedSet
 
 // namedSet has the needs that relate to a set of the roll-up.
 type namedSet struct {
-	// whole has the needs whose pods are all in the set. partial has those with at least one pod there. A plan does not know which places of a
+	// allPods has the needs whose pods are all in the set. somePods has those with at least one pod there. A plan does not know which places of a
 	// need these pods have.
-	whole, partial relatedNeeds
-	avoiders       []*avoiders
+	allPods, somePods relatedNeeds
+	avoiders          []*avoiders
 }
 
 // avoiders are the needs that have an anti-affinity to a set, by one topology key.
@@ -150,7 +150,7 @@ func (r *relatedNeeds) countedBy(need *Need) *PodSet {
 func (b ruleResolver) set(name string) *namedSet {
 	set := b[name]
 	if set == nil {
-		set = &namedSet{whole: relatedNeeds{name: name}, partial: relatedNeeds{name: name}}
+		set = &namedSet{allPods: relatedNeeds{name: name}, somePods: relatedNeeds{name: name}}
 		b[name] = set
 	}
 	return set
@@ -224,9 +224,9 @@ func (b ruleResolver) addMemberships(need *Need) []podneeds.Membership {
 		b.avoidersOf(podneeds.PodTerm(a)).add(need)
 	}
 	for _, t := range need.Profile.Avoids {
-		foreigners := b.avoidersOf(t)
-		foreigners.foreign = true
-		foreigners.add(need)
+		avoiding := b.avoidersOf(t)
+		avoiding.foreign = true
+		avoiding.add(need)
 	}
 	for _, t := range need.Profile.Joins {
 		if hasSelfAffinity(&need.Profile) {
@@ -236,10 +236,10 @@ func (b ruleResolver) addMemberships(need *Need) []podneeds.Membership {
 	for _, m := range sets {
 		set := b.set(m.Set)
 		if m.Pods >= need.Count {
-			set.whole.add(need)
+			set.allPods.add(need)
 		}
 		if m.Pods > 0 {
-			set.partial.add(need)
+			set.somePods.add(need)
 		}
 		if m.Pods >= need.Count || (need.Pending > 0 && m.Pending >= need.Pending) {
 			need.memberOf = append(need.memberOf, m.Set)
@@ -259,8 +259,8 @@ func newRule(need *Need, t Term, others map[string]int32) Rule {
 		}
 	}
 	tie(need)
-	if !slices.Contains(t.ruleKeys, t.Key) {
-		t.ruleKeys = append(t.ruleKeys, t.Key)
+	if set := t.PodSet; !slices.Contains(set.ruleKeys, t.Key) {
+		set.ruleKeys = append(set.ruleKeys, t.Key)
 		for other := range t.Needs {
 			tie(other)
 			if t.Key != HostnameKey {
@@ -287,7 +287,7 @@ func (b ruleResolver) addSpreads(need *Need) {
 		if c.Set == "" {
 			counted = &PodSet{Needs: map[*Need]bool{need: true}}
 		} else {
-			counted = b.set(c.Set).whole.countedBy(need)
+			counted = b.set(c.Set).allPods.countedBy(need)
 		}
 		rule := newRule(need, Term{PodSet: counted, Key: c.TopologyKey}, need.Elsewhere[c.TopologyKey])
 		s := &SpreadConstraint{Rule: rule, Spread: c}
@@ -308,9 +308,9 @@ func (b ruleResolver) addSpreads(need *Need) {
 func (b ruleResolver) addTerms(need *Need, selectedBy []podneeds.Membership) {
 	var own []podneeds.PodTerm
 	avoid := func(t podneeds.PodTerm, others map[string]int32) {
-		avoided := &b.set(t.Set).whole
+		avoided := &b.set(t.Set).allPods
 		if t.TopologyKey == HostnameKey {
-			avoided = &b.set(t.Set).partial
+			avoided = &b.set(t.Set).somePods
 		}
 		own = append(own, t)
 		need.AntiAffinities = append(need.AntiAffinities, newRule(need, Term{PodSet: avoided.countedBy(need), Key: t.TopologyKey}, others))
@@ -342,7 +342,7 @@ func (b ruleResolver) addTerms(need *Need, selectedBy []podneeds.Membership) {
 		need.AntiAffinities = append(need.AntiAffinities, newRule(need, Term{PodSet: &PodSet{}, Key: key}, pods))
 	}
 	for _, t := range need.Profile.Joins {
-		joined := b.set(t.Set).whole.countedBy(need)
+		joined := b.set(t.Set).allPods.countedBy(need)
 		need.Affinities = append(need.Affinities, newRule(need, Term{PodSet: joined, Key: t.TopologyKey}, need.Others[t]))
 	}
 }

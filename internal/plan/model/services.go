@@ -31,9 +31,6 @@ func (p *Placement) TrackReplicas() (lastNodes []*Node) {
 	p.replicas = make(map[*Node][]*Replica, len(machines))
 	services := make(map[podneeds.ServiceID][]*Replica, len(p.Needs))
 	for _, node := range machines {
-		if len(node.Machine.Replicas) > 0 {
-			p.replicas[node] = make([]*Replica, 0, len(node.Machine.Replicas))
-		}
 		for service, needID := range node.Machine.Replicas {
 			if need := p.ByID[needID]; need != nil {
 				services[service] = append(services[service], &Replica{Need: need, From: node, at: node})
@@ -47,7 +44,11 @@ func (p *Placement) TrackReplicas() (lastNodes []*Node) {
 		}
 		for _, r := range service {
 			r.Service = service
-			p.replicas[r.From] = append(p.replicas[r.From], r)
+			onNode := p.replicas[r.From]
+			if onNode == nil {
+				onNode = make([]*Replica, 0, len(r.From.Machine.Replicas))
+			}
+			p.replicas[r.From] = append(onNode, r)
 		}
 		if node, several := service[0].serviceNode(); node != nil && !several {
 			lastNodes = append(lastNodes, node)

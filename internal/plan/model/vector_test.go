@@ -18,3 +18,20 @@ func TestFitCountIsExactUpToUnlimited(t *testing.T) {
 		}
 	}
 }
+
+func TestFitCountIsThatOfTheScarcestResource(t *testing.T) {
+	need := &Need{Footprint: Footprint{Request: Vector{1, 0, 10}}, RequestedIndexes: []int{0, 2}}
+	for _, test := range []struct {
+		free Vector
+		want int32
+	}{
+		{free: Vector{3, -1, 100}, want: 3},
+		{free: Vector{30, 0, 109}, want: 10},
+		{free: Vector{30, 0, -100}, want: 0},
+		{free: Vector{Unlimited, 0, Unlimited}, want: ManyPods},
+	} {
+		if got := FitCount(test.free, need); got != test.want {
+			t.Errorf("%d pods fit into %v, want %d", got, test.free, test.want)
+		}
+	}
+}

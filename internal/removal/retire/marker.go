@@ -124,7 +124,7 @@ func (m *Marker) Step(now time.Time, view View) (out Output) {
 	out.Examined = sets.List(m.nodes)
 	clear(m.machines)
 	clear(m.nodes)
-	s := step{Marker: m, view: view, sets: map[setKey]costRule{}, costs: map[string]int32{}, byName: map[string]*nodeReplicas{}}
+	s := step{Marker: m, view: view, sets: map[setKey]costRule{}, costs: map[string]int32{}, byName: map[string]*knownNode{}}
 	for _, name := range out.Examined {
 		// A node that is drained loses its pods anyway. It is touched again if the drain is cancelled.
 		if node := view.Node(name); node != nil && !leaves(node) {

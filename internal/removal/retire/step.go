@@ -13,16 +13,24 @@ type step struct {
 	view  View
 	sets  map[setKey]costRule
 	costs map[string]int32 // by node
-	// byName has the results of nodeNamed. counted has those with replicas of the ReplicaSet that countReplicas has examined last.
-	byName  map[string]*nodeReplicas
-	counted []*nodeReplicas
+	// byName has the results of nodeNamed.
+	byName map[string]*knownNode
 }
 
-func (s *step) nodeNamed(name string) *nodeReplicas {
+// knownNode is a node with replicas of any ReplicaSet that the step has examined.
+type knownNode struct {
+	name string
+	// stays is true if the node exists, and neither retires nor leaves.
+	stays bool
+	// position is its index in the last result of replicasByNode that has it.
+	position int
+}
+
+func (s *step) nodeNamed(name string) *knownNode {
 	known := s.byName[name]
 	if known == nil {
 		node := s.view.Node(name)
-		known = &nodeReplicas{name: name, stays: node != nil && !leaves(node) && s.figuresFor(node) == nil}
+		known = &knownNode{name: name, stays: node != nil && !leaves(node) && s.figuresFor(node) == nil}
 		s.byName[name] = known
 	}
 	return known
