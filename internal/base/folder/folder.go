@@ -27,7 +27,7 @@ func Files(path string) (files []string, warning string, _ error) {
 		switch folder := isFolder(file); {
 		case folder && !strings.HasPrefix(entry.Name(), "."):
 			subfolders = append(subfolders, entry.Name())
-		case !folder && slices.Contains(extensions, filepath.Ext(file)):
+		case !folder && slices.Contains(extensions, strings.ToLower(filepath.Ext(file))):
 			files = append(files, file)
 		}
 	}
