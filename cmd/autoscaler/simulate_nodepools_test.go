@@ -52,6 +52,15 @@ func TestNodesAreThoseOfTheNodePools(t *testing.T) {
 		{"the kubelet of a class", sixCores("") + base + nodeClass("kubelet: {maxPods: 2}", ""), []string{runs, "3  base-m5-xlarge"}},
 		{"the subnets of a class", sixCores("") + base + nodeClass("", "subnets: [{zone: eu-west-1c}]"), []string{runs, "2  eu-west-1c"}},
 		{"a zone of the pool", sixCores("") + requiring("{key: topology.kubernetes.io/zone, operator: In, values: [eu-north-1b]}"), []string{runs, "2  eu-north-1b"}},
+		{"a zone without a Node", sixCores("") + requiring("{key: topology.kubernetes.io/zone, operator: In, values: [eu-north-1b]}") +
+			manifest("v1", "Node", "old, labels: {topology.kubernetes.io/zone: eu-north-1a}", ""), []string{runs, "2  eu-north-1b"}},
+		{"a zone without a subnet", sixCores("") + requiring("{key: topology.kubernetes.io/zone, operator: In, values: [eu-north-1b]}") +
+			nodeClass("", "subnets: [{zone: eu-north-1a}]"), []string{"6 pods are pending", "NodePool base is left out"}},
+		{"the price of an overlay", sixCores("") + base + manifest("karpenter.sh/v1alpha1", "NodeOverlay", "discount", "spec: {requirements: [], priceAdjustment: '-30%'}"),
+			[]string{runs, two, "The prices of NodeOverlays are not simulated: discount."}},
+		{"a reservation", sixCores("") + base + nodeClass("capacityReservationSelectorTerms: [{id: cr-1}]", ""),
+			[]string{runs, two, "reservations of EC2NodeClasses are not simulated: default."}},
+		{"no class", sixCores("") + strings.Replace(base, ", name: default}", "}", 1), []string{"error: ", "NodePool base", "nodeClassRef.name: Required value"}},
 		{"a region of the pool", sixCores("") + requiring("{key: topology.kubernetes.io/region, operator: In, values: [eu-north-1]}"), []string{runs, "  eu-north-1"}},
 		{"a DaemonSet on all Nodes", sixCores("") + base + daemon + manifest("v1", "Node", "old, labels: {net: ready}", ""), []string{runs, "3  base-m5-xlarge"}},
 		{"spot", sixCores("") + strings.Replace(base, "on-demand", "spot", 1), []string{runs, "m5-xlarge-spot", "Spot nodes have the price of on-demand"}},

@@ -44,8 +44,12 @@ var karpenterFields = map[schema.GroupVersionKind][]string{
 type karpenterObject struct {
 	// kept goes into the scenario.
 	kept fields
-	// Spec has what the conversion needs of a NodePool, and Status what it needs of a class.
+	// Spec and Status have what the conversion needs of any of the three kinds.
 	Spec struct {
+		Price                            string `json:"price"`
+		PriceAdjustment                  string `json:"priceAdjustment"`
+		CapacityReservationSelectorTerms []any  `json:"capacityReservationSelectorTerms"`
+
 		Template struct {
 			Metadata struct {
 				Labels map[string]string `json:"labels"`
@@ -75,6 +79,9 @@ func (in *Objects) decodeKarpenter(d decoding.Object) error {
 	if _, err := decoding.Unmarshal(d.JSON, o); err != nil { // package inputs has looked for unknown fields
 		return err
 	}
+	if d.Kind == kindNodePool && o.Spec.Template.Spec.NodeClassRef.Name == "" {
+		return errors.New("spec.template.spec.nodeClassRef.name: Required value")
+	}
 	for _, path := range karpenterFields[d.GroupVersionKind()] {
 		steps := strings.Split(path, ".")
 		if value, _, _ := unstructured.NestedFieldNoCopy(whole.Object, steps...); value != nil {
@@ -95,12 +102,25 @@ func (c *converter) nodePools(prices Prices, workloads []*workload, origins map[
 	}
 	c.assumeClasses(pools)
 	c.addDaemonLabels(pools, workloads)
+	c.remarkOnPrices()
 	var objects []fields
 	for i, k := range sortedKeys(c.karpenter) {
 		origins[fmt.Sprintf("karpenter.objects[%d]", i)] = c.origin(k)
 		objects = append(objects, c.karpenter[k].kept)
 	}
 	return fields{"zones": c.zonesOf(pools, workloads), "objects": objects}
+}
+
+// remarkOnPrices names the objects that would change the prices in an installation.
+func (c *converter) remarkOnPrices() {
+	for k, o := range c.karpenter {
+		if o.Spec.Price != "" || o.Spec.PriceAdjustment != "" {
+			c.remarks.add("The prices of NodeOverlays are not simulated", k.name)
+		}
+		if len(o.Spec.CapacityReservationSelectorTerms) > 0 {
+			c.remarks.add("The capacity reservations of EC2NodeClasses are not simulated", k.name)
+		}
+	}
 }
 
 // karpenterObjects returns those of a kind, sorted by name.
@@ -146,7 +166,7 @@ func (c *converter) knowsTypesOf(pools []*karpenterObject, prices Prices) bool {
 func (c *converter) assumeClasses(pools []*karpenterObject) {
 	for _, pool := range pools {
 		k := key{kind: kindEC2Class, name: pool.Spec.Template.Spec.NodeClassRef.Name}
-		if !pool.isOnEC2() || k.name == "" || c.karpenter[k] != nil {
+		if !pool.isOnEC2() || c.karpenter[k] != nil {
 			continue
 		}
 		c.unresolved.add("Missing EC2NodeClasses are assumed to have AL2023, a disk of "+assumedDisk+" and default settings", k.name)
@@ -182,7 +202,8 @@ func (o *karpenterObject) names(key string) bool {
 // regionOfZone matches eu-west-1 in eu-west-1a.
 var regionOfZone = regexp.MustCompile(`^[a-z]+(-[a-z]+)+-\d+`)
 
-// zonesOf returns the zones of the Nodes and the subnets. Without any, it takes those that the input names, and fills them up from their region.
+// zonesOf returns the zones of the Nodes, the subnets and the NodePools. Without Nodes and subnets, it adds those that the workloads name, and
+// fills them up from their region.
 func (c *converter) zonesOf(pools []*karpenterObject, workloads []*workload) []string {
 	zones := c.nodeZones()
 	for _, class := range c.karpenterObjects(kindEC2Class) {
@@ -191,25 +212,32 @@ func (c *converter) zonesOf(pools []*karpenterObject, workloads []*workload) []s
 		}
 	}
 	if zones.Delete("").Len() > 0 {
-		return sets.List(zones)
+		ofPools := labelValues{}
+		ofPools.addNodePools(pools)
+		return sets.List(zones.Union(ofPools[corev1.LabelTopologyZone]).Delete(""))
 	}
 	named := c.namedLabels(workloads)
-	for _, pool := range pools {
-		for key, value := range pool.Spec.Template.Metadata.Labels {
-			named.add(key, value)
-		}
-		for _, r := range pool.Spec.Template.Spec.Requirements {
-			if r.Operator == corev1.NodeSelectorOpIn {
-				named.add(r.Key, r.Values...)
-			}
-		}
-	}
+	named.addNodePools(pools)
 	zones = named[corev1.LabelTopologyZone].Clone().Delete("")
 	region := regionOf(named)
 	for letter := 'a'; len(zones) < assumedZones; letter++ {
 		zones.Insert(region + string(letter))
 	}
 	return sets.List(zones)
+}
+
+// addNodePools adds the values that NodePools set or require.
+func (l labelValues) addNodePools(pools []*karpenterObject) {
+	for _, pool := range pools {
+		for key, value := range pool.Spec.Template.Metadata.Labels {
+			l.add(key, value)
+		}
+		for _, r := range pool.Spec.Template.Spec.Requirements {
+			if r.Operator == corev1.NodeSelectorOpIn {
+				l.add(r.Key, r.Values...)
+			}
+		}
+	}
 }
 
 // regionOf returns the first region that is named by itself or in a zone.
