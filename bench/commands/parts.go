@@ -75,8 +75,8 @@ var (
 		services := scale.AllNodes()
 		return writeFile(load.Manifests(seed, services), fmt.Sprintf("%d services", services), path)
 	}}
-	moreServices = scenarioSource("services", func(s load.Scale) (int, int) { return s.Times * (s.Nodes / 10), 1 })
-	moreDays     = scenarioSource("days", func(s load.Scale) (int, int) { return 20, s.Times * max(1, s.Nodes/200) })
+	moreServices = scenarioSource("services", func(s load.Scale) (int, int, int) { return s.Nodes / 10, s.Times, 1 })
+	moreDays     = scenarioSource("days", func(s load.Scale) (int, int, int) { return 20, 1, s.Times * max(1, s.Nodes/200) })
 )
 
 func clusterSource(name string, owner load.Owner) *source {
@@ -92,14 +92,14 @@ func clusterSource(name string, owner load.Owner) *source {
 	}}
 }
 
-func scenarioSource(name string, extent func(load.Scale) (services, days int)) *source {
+func scenarioSource(name string, extent func(load.Scale) (services, times, days int)) *source {
 	return &source{name: name, program: "drover-autoscaler", open: func(seed uint64, scale load.Scale, path string) (*input, error) {
-		services, days := extent(scale)
-		scenario, err := load.Scenario(seed, services, days)
+		services, times, days := extent(scale)
+		scenario, err := load.Scenario(seed, services, times, days)
 		if err != nil {
 			return nil, err
 		}
-		return writeFile(scenario, fmt.Sprintf("%d services, %d h", services, 24*days), path)
+		return writeFile(scenario, fmt.Sprintf("%d services, %d h", times*services, 24*days), path)
 	}}
 }
 

@@ -24,16 +24,36 @@ func newServiceSize(random workloads.Random, replicas int) serviceSize {
 	return serviceSize{replicas: replicas, milliCores: random.OneOf(100, 100, 250, 250, 500, 500, 1000, 2000)}
 }
 
-// newService returns a Deployment. Two of five have a hard rule.
+// rule is a scheduling constraint of a service. The values after spreadByZone stand for none.
+type rule int
+
+const (
+	antiAffinityByHost rule = iota
+	spreadByZone
+)
+
+// newRule returns a hard rule for two of five services.
+func newRule(random workloads.Random) rule { return rule(random.IntN(5)) }
+
+// newMemory returns the request of a service's pods in MiB.
+func newMemory(random workloads.Random, size serviceSize) int {
+	return size.milliCores*random.OneOf(1, 2, 3) + 32*random.IntN(8)
+}
+
 func newService(random workloads.Random, index int, size serviceSize) *appsv1.Deployment {
+	memory := newMemory(random, size)
+	return newDeployment(index, size, memory, newRule(random))
+}
+
+func newDeployment(index int, size serviceSize, memory int, constraint rule) *appsv1.Deployment {
 	name := fmt.Sprint("app-", index)
-	pods := workloads.Template(name, size.milliCores, size.milliCores*random.OneOf(1, 2, 3)+32*random.IntN(8))
+	pods := workloads.Template(name, size.milliCores, memory)
 	selector := &metav1.LabelSelector{MatchLabels: map[string]string{workloads.AppLabel: name}}
-	switch random.IntN(5) {
-	case 0:
+	switch constraint {
+	case antiAffinityByHost:
 		terms := []corev1.PodAffinityTerm{{TopologyKey: corev1.LabelHostname, LabelSelector: selector}}
 		pods.Spec.Affinity = &corev1.Affinity{PodAntiAffinity: &corev1.PodAntiAffinity{RequiredDuringSchedulingIgnoredDuringExecution: terms}}
-	case 1:
+	case spreadByZone:
 		pods.Spec.TopologySpreadConstraints = []corev1.TopologySpreadConstraint{
 			{MaxSkew: 1, TopologyKey: corev1.LabelTopologyZone, WhenUnsatisfiable: corev1.DoNotSchedule, LabelSelector: selector},
 		}
@@ -45,6 +65,6 @@ func newService(random workloads.Random, index int, size serviceSize) *appsv1.De
 	}
 }
 
-func newSmallService(random workloads.Random, index int) *appsv1.Deployment {
-	return newService(random, index, newServiceSize(random, random.OneOf(2, 2, 3, 3, 6, 9, 12, 24)))
+func newSmallSize(random workloads.Random) serviceSize {
+	return newServiceSize(random, random.OneOf(2, 2, 3, 3, 6, 9, 12, 24))
 }
