@@ -76,7 +76,10 @@ func (p *peers) memory(b *testing.B, pods int) map[string]float64 {
 	defer r.stop()
 	r.startControlPlane(controlplane.Options{CRDPaths: droverCRDs(b, p.root)}) // without kwok, new nodes are never Ready
 	for i := range (pods + podsOfNode - 1) / podsOfNode {
-		addNode(b, r.client, nodeName(i), list("7500m", "64Gi")) // full with 30 pods
+		// Each is full with 30 pods. They are unmanaged, as kwok launches nothing beside the nodes of another provider.
+		if err := createNode(r.client, nodeName(i), list("7500m", "64Gi"), map[string]string{}); err != nil {
+			b.Fatal(err)
+		}
 	}
 	var typical corev1.Pod
 	if err := yaml.Unmarshal([]byte(typicalPod), &typical); err != nil {
