@@ -58,6 +58,8 @@ func TestNodesAreThoseOfTheNodePools(t *testing.T) {
 			nodeClass("", "subnets: [{zone: eu-north-1a}]"), []string{"6 pods are pending", "NodePool base is left out"}},
 		{"the price of an overlay", sixCores("") + base + manifest("karpenter.sh/v1alpha1", "NodeOverlay", "discount", "spec: {requirements: [], priceAdjustment: '-30%'}"),
 			[]string{runs, two, "The prices of NodeOverlays are not simulated: discount."}},
+		{"a price without quotes", sixCores("") + base + manifest("karpenter.sh/v1alpha1", "NodeOverlay", "flat", "spec: {requirements: [], price: 0.5}"),
+			[]string{"error: ", "NodeOverlay flat", "spec.price", "0.5"}},
 		{"a reservation", sixCores("") + base + nodeClass("capacityReservationSelectorTerms: [{id: cr-1}]", ""),
 			[]string{runs, two, "reservations of EC2NodeClasses are not simulated: default."}},
 		{"no class", sixCores("") + strings.Replace(base, ", name: default}", "}", 1), []string{"error: ", "NodePool base", "nodeClassRef.name: Required value"}},
