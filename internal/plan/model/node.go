@@ -140,8 +140,8 @@ func ByNeed(a, b PodCount) int { return cmp.Compare(a.Need.Index, b.Need.Index) 
 // SortByNeed sorts pod counts in the order of ByNeed.
 func SortByNeed(counts []PodCount) { sortByKey(counts, func(need *Need) int { return need.Index }) }
 
-// sortByKey sorts pod counts by a number of their needs. Each plan sorts the pod counts of all nodes several times. Sorting integers takes a
-// third of the time of slices.SortFunc, which would read two needs for each comparison.
+// sortByKey sorts pod counts by a number of their needs. Each plan sorts the pod counts of all nodes several times. Sorting integers is
+// faster than slices.SortFunc, which would read two needs for each comparison.
 func sortByKey(counts []PodCount, key func(*Need) int) {
 	const usualCounts = 64                 // so many are on the stack
 	order := make([]int64, 0, usualCounts) // the key is in the upper 32 bits, and the position in the lower

@@ -105,7 +105,7 @@ func FitCount(free Vector, need *Need) int32 {
 	}
 	pods := int64(ManyPods)
 	for _, i := range need.RequestedIndexes {
-		// Many processors divide floats several times faster than integers. The result is exact, as free is at most Unlimited, and so below 2^53.
+		// Many processors divide floats faster than integers. The result is exact, as free is at most Unlimited, and so below 2^53.
 		pods = min(pods, int64(float64(free[i])/float64(need.Request[i])))
 	}
 	return int32(pods)
