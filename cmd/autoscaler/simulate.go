@@ -117,7 +117,7 @@ func (in *input) adviceForPending() string {
 	if in.scenario.Karpenter != nil {
 		return "If they need other nodes, change or add a NodePool."
 	}
-	return "If they need other nodes, choose a cloud with --prices, or print the scenario with -o scenario and change its offerings."
+	return "If they need other nodes, choose a cloud or other offerings with --prices, or print the scenario with -o scenario and change its offerings."
 }
 
 // simulateWithProgress runs a scenario, and shows its progress if out is a terminal.

@@ -82,3 +82,23 @@ events:
 	out, _ := simulated(t, scenario)
 	checkContains(t, out, "the taint dedicated=ml:NoSchedule of gpu")
 }
+
+const reservedAndForgotten = `{apiVersion: config.drover.sh/v1alpha1, kind: OfferingList, offerings: [
+  {name: reserved, allocatable: {cpu: "8"}, cost: 1, prepaid: true, domains: [{name: a}, {name: b, stock: 1}]},
+  {name: cloud, allocatable: {cpu: "8"}, cost: 1, stockUnknown: true, domains: [{name: a}]},
+  {name: forgotten, allocatable: {cpu: "8"}, cost: 1, domains: [{name: a}]}]}`
+
+func TestAnOfferingsFileAmongTheManifestsGivesNoOtherPrices(t *testing.T) {
+	dir := writeFiles(t, map[string]string{"offerings.yaml": reservedAndForgotten})
+	offerings := filepath.Join(dir, "offerings.yaml")
+	web := controller("Deployment", "web", "", small)
+	checkRefused(t, web, "offerings.yaml, line 1: OfferingList: pass an offerings file with --prices", "-f", offerings)
+	out, remarks := simulated(t, web, "-f", dir, "--prices", offerings)
+	checkContains(t, out+remarks, "1  reserved", "Other kinds are ignored: 1 OfferingList.")
+}
+
+func TestRemarksNameTheOfferingsThatThePriceLeavesOut(t *testing.T) {
+	dir := writeFiles(t, map[string]string{"offerings.yaml": reservedAndForgotten})
+	_, remarks := simulated(t, controller("Deployment", "web", "", small), "--prices", filepath.Join(dir, "offerings.yaml"))
+	checkContains(t, remarks, "neither a stock nor stockUnknown: forgotten.", "prepaid offerings are not in the price: reserved.")
+}

@@ -74,8 +74,7 @@ type cluster struct {
 	rollup      *podneeds.Rollup
 	// feed is the last one that this manager has received. published is the last one of any manager: its objects outlast a restart.
 	feed, published *fleetpb.FeedState
-	// needs has the names of the workloads by the IDs of their needs.
-	needs map[string]string
+	needs           needNames
 }
 
 type node struct {
@@ -107,7 +106,7 @@ func newCluster(ctx context.Context, in Cluster, seed uint64, agenda *agenda, re
 	c := &cluster{
 		Cluster: in, agenda: agenda, record: record, objects: newObjects(),
 		random: rand.New(rand.NewPCG(seed, uint64(len(in.ID)))), //nolint:gosec // a simulation has to be reproducible
-		pods:   map[types.NamespacedName]*pod{}, nodes: map[string]*node{}, needs: map[string]string{},
+		pods:   map[types.NamespacedName]*pod{}, nodes: map[string]*node{}, needs: needNames{},
 	}
 	c.workloads = workloads{c: c, byName: map[string]*workload{}}
 	c.budgets = budgets{byName: map[types.NamespacedName]*budget{}, byNamespace: map[string][]*policyv1.PodDisruptionBudget{}}

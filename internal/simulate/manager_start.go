@@ -104,7 +104,7 @@ func (c *cluster) countHeadroom() error {
 		if err != nil {
 			return fmt.Errorf("headroom %s: %w", h.Name, err)
 		}
-		c.needs[need] = "headroom " + h.Name
+		c.needs.add(need, "headroom "+h.Name)
 	}
 	return nil
 }

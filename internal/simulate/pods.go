@@ -98,7 +98,7 @@ func (c *cluster) change(p *pod, change func(*corev1.Pod)) {
 		return
 	}
 	if id := c.rollup.CurrentNeedOf(client.ObjectKeyFromObject(p)); id != "" {
-		c.needs[id] = p.workload.Name
+		c.needs.add(id, p.workload.Name)
 	}
 	if p.requests == nil || len(p.claims) > 0 {
 		requests := p.revision.requests

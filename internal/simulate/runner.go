@@ -189,7 +189,7 @@ func (r *runner) note(n scope.Note) {
 		d.What = fmt.Sprintf("%s: %s", n.Subject, cmp.Or(n.To, "Gone"))
 	}
 	if c := r.clusters[n.Cluster]; c != nil {
-		d.Why = needID.ReplaceAllStringFunc(n.Why, func(id string) string { return cmp.Or(c.needs[id], id) })
+		d.Why = needID.ReplaceAllStringFunc(n.Why, c.needs.describe)
 	}
 	r.timeline = append(r.timeline, d)
 }

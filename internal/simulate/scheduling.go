@@ -171,7 +171,7 @@ func (c *cluster) writeRequest(p *pod, decision podneeds.Decision) {
 	if len(decision.ExtraRequirements) > 0 && len(profile.Joins) == 0 {
 		profile = profile.WithRequirements(decision.ExtraRequirements...)
 	}
-	c.needs[profile.ID()] = p.workload.Name
+	c.needs.add(profile.ID(), p.workload.Name)
 	request := demand.RequestFor(p.Pod, profile)
 	p.request = request
 	if err := c.rollup.UpsertRequest(request); err != nil {

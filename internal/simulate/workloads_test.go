@@ -164,7 +164,7 @@ func TestDecisionsCanNameTheWorkloadOfAPodWithAVolume(t *testing.T) {
 	r.create("kind: StatefulSet, volumeClaimTemplates: [{metadata: {name: data}, spec: {storageClassName: ebs}}]")
 	r.run(time.Minute)
 	needs := r.rollup.Snapshot().Needs
-	if len(needs) != 1 || len(needs[0].Profile.Requirements) == 0 || r.needs[needs[0].ID] != "w" {
+	if len(needs) != 1 || len(needs[0].Profile.Requirements) == 0 || r.needs.describe(needs[0].ID) != "w" {
 		t.Errorf("got the needs %+v and the names %v, want one need in the volume's zone, named w", needs, r.needs)
 	}
 }

@@ -87,7 +87,7 @@ func decode(object decoding.Object) ([]configv1alpha1.Offering, error) {
 	}
 	for i := range list.Offerings {
 		if list.Offerings[i].Cost == 0 { // a plan would use only this type
-			return nil, fmt.Errorf("offerings[%d].cost: Required value", i)
+			return nil, fmt.Errorf("offerings[%d].cost: Required value: must be above 0, also for a prepaid offering", i)
 		}
 	}
 	return list.Offerings, nil

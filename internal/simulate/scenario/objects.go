@@ -21,6 +21,7 @@ import (
 	storagev1 "k8s.io/api/storage/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/internal/base/decoding"
 )
 
@@ -129,7 +130,7 @@ func (in *Objects) read(o decoding.Object) error {
 		in.remarks.add("Warning: NodePools and Provisioners are ignored unless they have the apiVersion karpenter.sh/v1", o.Kind+" of "+o.APIVersion)
 	case group == groupKueue:
 		in.kueue[o.Kind]++
-	case kind != o.Kind && !strings.HasPrefix(group, "karpenter."):
+	case kind != o.Kind && !strings.HasPrefix(group, "karpenter.") && group != configv1alpha1.GroupVersion.Group:
 		in.custom[o.Kind]++
 	default:
 		in.others[o.Kind]++

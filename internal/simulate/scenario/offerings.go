@@ -44,6 +44,20 @@ type Prices struct {
 	Cloud string
 }
 
+// remarkOnOfferings names the offerings of a user's list that the price leaves out.
+func (c *converter) remarkOnOfferings(offerings []configv1alpha1.Offering) {
+	hasStock := func(d configv1alpha1.OfferingDomain) bool { return d.Stock > 0 }
+	for i := range offerings {
+		o := &offerings[i]
+		if !o.StockUnknown && !slices.ContainsFunc(o.Domains, hasStock) {
+			c.remarks.add("Warning: no node is launched from offerings that have neither a stock nor stockUnknown", o.Name)
+		}
+		if o.Prepaid {
+			c.remarks.add("The nodes of prepaid offerings are not in the price", o.Name)
+		}
+	}
+}
+
 func (c *converter) offerings(prices Prices, workloads []*workload) (offerings []configv1alpha1.Offering) {
 	if prices.Cloud == "" {
 		return prices.Offerings

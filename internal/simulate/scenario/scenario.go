@@ -108,6 +108,9 @@ func Convert(in *Objects, prices Prices) (*File, error) {
 		f.sections = append(f.sections, fields{"karpenter": karpenter})
 		f.Remarks = append(f.Remarks, "NodePools: "+strings.Join(c.nodePoolNames(), ", ")+". No other node is launched.")
 	}
+	if karpenter == nil && prices.Cloud == "" {
+		c.remarkOnOfferings(prices.Offerings)
+	}
 	if karpenter == nil || prices.Cloud == "" { // otherwise the simulator takes the table of EC2, which has more instance types
 		f.offerings = c.offerings(prices, workloads)
 		f.Remarks = append(f.Remarks, "Prices: "+prices.Title+".")

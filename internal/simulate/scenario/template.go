@@ -69,6 +69,9 @@ func (c *converter) templateOf(w *workload) corev1.PodTemplateSpec {
 	if spec.Resources == nil && !slices.ContainsFunc(spec.Containers, hasResources) {
 		c.remarks.add("Warning: pods without requests take almost no capacity, so the price may be too low", owner.String())
 	}
+	if err := CheckProtection(template); err != nil {
+		c.remarks.add("Warning: pods are not protected: "+err.Error(), owner.String())
+	}
 	return corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: template.Labels, Annotations: c.annotationsOf(owner, template)}, Spec: spec}
 }
 
