@@ -1,4 +1,5 @@
 # Three teams share six reserved machines with 8 GPUs each: see docs/tutorials/teams.md.
+# The queues cover only GPUs. If your pods request CPUs or memory, cover these too, as docs/kueue.md shows. Otherwise such jobs never start.
 apiVersion: kueue.x-k8s.io/v1beta2
 kind: ResourceFlavor
 metadata:
@@ -6,6 +7,7 @@ metadata:
 spec:
   nodeLabels:
     node.kubernetes.io/instance-type: reserved-8g
+  # tolerations: [{key: nvidia.com/gpu, operator: Exists, effect: NoSchedule}]
 ---
 apiVersion: kueue.x-k8s.io/v1beta2
 kind: WorkloadPriorityClass
