@@ -211,9 +211,9 @@ func (w *world) nominate() {
 	endsAll := w.oneIn(10)
 	w.each(func(s *side) {
 		if endsAll {
-			clear(s.nominated.byNode)
+			s.nominated.removeAll()
 		}
-		s.nominated.byNode[node] = append(s.nominated.byNode[node], info)
+		s.nominated.add(node, info)
 	})
 }
 

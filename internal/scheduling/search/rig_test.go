@@ -189,13 +189,31 @@ func (r *scoreRecorder) RunScorePlugins(
 	return scores, status
 }
 
-// nominator has the pods that are nominated for each node.
+// nominator has the pods that are nominated for each node. Preemption reads them in a goroutine that outlasts the scheduling cycle.
 type nominator struct {
 	fwk.PodNominator
+
+	mu     sync.Mutex
 	byNode map[string][]fwk.PodInfo
 }
 
-func (n *nominator) NominatedPodsForNode(name string) []fwk.PodInfo { return n.byNode[name] }
+func (n *nominator) NominatedPodsForNode(name string) []fwk.PodInfo {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.byNode[name]
+}
+
+func (n *nominator) add(node string, pod fwk.PodInfo) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.byNode[node] = append(n.byNode[node], pod)
+}
+
+func (n *nominator) removeAll() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	clear(n.byNode)
+}
 
 // labelOwn marks the pods that ownPlugin filters and scores.
 const labelOwn = "own"

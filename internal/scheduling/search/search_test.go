@@ -120,7 +120,7 @@ func TestASpreadByHostCountsANominatedPodOnAnyEmptyHost(t *testing.T) {
 		info, _ := framework.NewPodInfo(smallPod("nominated").Obj())
 		w.each(func(s *side) {
 			s.addNodes(4)
-			s.nominated.byNode[nodeName(nominated)] = []fwk.PodInfo{info}
+			s.nominated.add(nodeName(nominated), info)
 		})
 		w.expectFeasible(t, spreadPod(corev1.LabelHostname), 3)
 	}
