@@ -1,9 +1,9 @@
-# Zone a has the lowest prices, but no machine of any of its 24 instance types. The pause of a cheap type ends long before all types have
-# been tried, so the launches would stay in zone a for ever. After refusals in eight pools, the pods get a node in zone b.
+# Zone a has the lowest prices, but no machine of any of its 24 instance types. To try each of them takes four minutes.
+# After refusals in eight pools, which take 80 seconds, the pods get a node in zone b.
 # expect: pending == 0
 # expect: zones.b == 1
-# expect: timeToBound.max <= 600
-# expect: failedLaunches <= 80
+# expect: timeToBound.max <= 150
+# expect: failedLaunches <= 30
 seed: 1
 until: 30m
 offerings:
