@@ -57,13 +57,17 @@ func (pb *planBuilder) offerings(demand *podneeds.Snapshot) []capacity.Offering 
 	var out []capacity.Offering
 	for i := range pb.prices.types {
 		t := &pb.prices.types[i]
+		name := pb.prices.uniqueName(i)
 		for _, p := range pools {
 			if t.priced || !pb.architectures.allows(t) || !p.accepts(t, devices, pools) {
 				continue
 			}
 			o := t.Offering
-			o.Name = t.name + p.suffix(len(pools))
+			o.Name = name + p.suffix(len(pools))
 			o.Labels, o.Allocatable = p.complete(t, examples[t.name], pb.prices)
+			if t.isPrepaid() {
+				o.Labels[labelPrepaid] = t.Name
+			}
 			o.Taints = slices.Concat(t.Taints, p.taints)
 			if len(zones) > 0 {
 				o.Domains = zones
@@ -76,6 +80,15 @@ func (pb *planBuilder) offerings(demand *podneeds.Snapshot) []capacity.Offering 
 		}
 	}
 	return out
+}
+
+// uniqueName returns the instance type of an entry. If an earlier entry has that type, as for another capacity type, it adds the entry's name.
+func (p *prices) uniqueName(entry int) string {
+	t := &p.types[entry]
+	if slices.ContainsFunc(p.types[:entry], func(earlier instanceType) bool { return earlier.name == t.name }) {
+		return fmt.Sprintf("%s (%s)", t.name, t.Name)
+	}
+	return t.name
 }
 
 // keysOf returns the keys of labels that pods and DaemonSets require.

@@ -42,8 +42,11 @@ func (pb *planBuilder) nodePoolOfferings() (out []capacity.Offering) {
 	return out
 }
 
-// limits returns what some running nodes leave of the reservations, and of the limits of the NodePools.
+// limits returns what some running nodes leave of prepaid stock, of the reservations, and of the limits of the NodePools.
 func (pb *planBuilder) limits(running []*corev1.Node) (limits []plan.Limit) {
+	if pb.prices.nodePools == nil {
+		return pb.prices.prepaidLimits(running)
+	}
 	for i := range pb.prices.types {
 		o := &pb.prices.types[i].Offering
 		if pb.prices.nodePools[o.Labels[nodepool.LabelNodePool]] != nil && o.Labels[labelReservation] != "" {
