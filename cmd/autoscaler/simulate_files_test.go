@@ -102,3 +102,11 @@ func TestRemarksNameTheOfferingsThatThePriceLeavesOut(t *testing.T) {
 	_, remarks := simulated(t, controller("Deployment", "web", "", small), "--prices", filepath.Join(dir, "offerings.yaml"))
 	checkContains(t, remarks, "neither a stock nor stockUnknown: forgotten.", "prepaid offerings are not in the price: reserved.")
 }
+
+func TestAnOfferingOfTheCapacityTypeReservedIsPrepaid(t *testing.T) {
+	dir := writeFiles(t, map[string]string{"offerings.yaml": `{apiVersion: config.drover.sh/v1alpha1, kind: OfferingList, offerings: [
+  {name: booked, labels: {karpenter.sh/capacity-type: reserved}, allocatable: {cpu: "8"}, cost: 1, domains: [{name: a, stock: 1}]},
+  {name: cloud, labels: {karpenter.sh/capacity-type: on-demand}, allocatable: {cpu: "8"}, cost: 0.2, domains: [{name: a, stock: 1}]}]}`})
+	out, remarks := simulated(t, controller("Deployment", "web", "", small), "--prices", filepath.Join(dir, "offerings.yaml"))
+	checkContains(t, out+remarks, "1  booked", "prepaid offerings are not in the price: booked.")
+}

@@ -7,9 +7,11 @@ import (
 	"github.com/drover-sh/drover/capacity"
 )
 
+const labelCapacityType = "karpenter.sh/capacity-type"
+
 // spotLabels are the labels with which Karpenter, EKS, GKE and AKS mark nodes that the cloud may take back.
 var spotLabels = map[string]string{
-	"karpenter.sh/capacity-type":            "spot",
+	labelCapacityType:                       "spot",
 	"eks.amazonaws.com/capacityType":        "SPOT",
 	"cloud.google.com/gke-spot":             "true",
 	"cloud.google.com/gke-preemptible":      "true",

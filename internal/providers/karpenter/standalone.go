@@ -17,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/internal/capacity/wellknown"
 	"github.com/drover-sh/drover/internal/providers/karpenter/ec2"
 	"github.com/drover-sh/drover/internal/providers/karpenter/nodepool"
 )
@@ -118,7 +119,7 @@ func (k *standalone) refresh() (err error) {
 		o.OnRequest, o.AlsoUnrequested = ec2.OnRequest(o.Allocatable)
 		o.Specialization = ec2.Specialization(&o)
 		o.Spot = o.Labels[labelCapacityType] == "spot"
-		o.Prepaid = o.Prepaid || o.Labels[labelCapacityType] == capacityReserved
+		o.Prepaid = o.Prepaid || wellknown.IsReserved(o.Labels)
 		o.EndsAt = cmp.Or(k.ends[o.Labels[labelReservation]], o.EndsAt)
 		if o.Spot {
 			o.Interchangeable = fmt.Sprint(k.ownLabels(o.Labels), taints(o.Taints), o.Template)

@@ -15,6 +15,7 @@ import (
 	"github.com/drover-sh/drover/internal/base/decoding"
 	"github.com/drover-sh/drover/internal/base/inputs"
 	"github.com/drover-sh/drover/internal/base/limited"
+	"github.com/drover-sh/drover/internal/capacity/wellknown"
 )
 
 // files are in the format of the autoscaler's offerings.
@@ -86,9 +87,11 @@ func decode(object decoding.Object) ([]configv1alpha1.Offering, error) {
 		return nil, errors.New("offerings: Required value")
 	}
 	for i := range list.Offerings {
-		if list.Offerings[i].Cost == 0 { // a plan would use only this type
+		o := &list.Offerings[i]
+		if o.Cost == 0 { // a plan would use only this type
 			return nil, fmt.Errorf("offerings[%d].cost: Required value: must be above 0, also for a prepaid offering", i)
 		}
+		o.Prepaid = o.Prepaid || wellknown.IsReserved(o.Labels) // as Karpenter's provider reads the same file
 	}
 	return list.Offerings, nil
 }
