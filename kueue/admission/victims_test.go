@@ -87,6 +87,19 @@ func (l *fleetOverTime) settle() {
 	l.pass()
 }
 
+func (l *fleetOverTime) cordonForRemoval(name string) *corev1.Node {
+	l.t.Helper()
+	node := &corev1.Node{}
+	if err := l.client.Get(l.t.Context(), client.ObjectKey{Name: name}, node); err != nil {
+		l.t.Fatal(err)
+	}
+	l.update(node, func() {
+		node.Spec.Unschedulable = true
+		node.Spec.Taints = []corev1.Taint{{Key: fleetv1alpha1.TaintReclaiming, Effect: corev1.TaintEffectNoSchedule}}
+	})
+	return node
+}
+
 func (l *fleetOverTime) evicted(runners []runner) (names []string) {
 	for _, r := range runners {
 		if apimeta.IsStatusConditionTrue(l.workload(r.name).Status.Conditions, kueue.WorkloadEvicted) {
@@ -243,14 +256,7 @@ func TestNothingIsEvictedWhileAMachineReturnsToTheStock(t *testing.T) {
 			t.Fatalf("%s, %q are evicted; want %d", when, got, want)
 		}
 	}
-	idle := &corev1.Node{}
-	if err := l.client.Get(t.Context(), client.ObjectKey{Name: "n1"}, idle); err != nil {
-		t.Fatal(err)
-	}
-	l.update(idle, func() {
-		idle.Spec.Unschedulable = true
-		idle.Spec.Taints = []corev1.Taint{{Key: fleetv1alpha1.TaintReclaiming, Effect: corev1.TaintEffectNoSchedule}}
-	})
+	idle := l.cordonForRemoval("n1")
 	l.submit(charged(prioritized(reservedFor("w", 1, 0)), 8))
 	expect("while an idle node is removed", 0)
 
@@ -296,6 +302,42 @@ func TestNewNodesAreLaunchedBeforeVictimsAreEvictedForTheRest(t *testing.T) {
 			t.Errorf("with a launch: %t, %q are evicted; want %q", launches, got, want)
 		}
 		if !launches {
+			l.is("w", assess.ReasonCapacityShort, 0, keepsQuota)
+		}
+	}
+}
+
+// Kueue's victims have left one node in each rack, and both nodes were being removed before the gang got its quota.
+func TestARequestForNewNodesStaysWhileAMachineReturns(t *testing.T) {
+	runners := []runner{{"1", "q", 1, 8, 0}, {"3", "q", 3, 8, 0}}
+	for _, returns := range []bool{true, false} {
+		l := withRunners(t, 1, runners, cohortQueue("q", 32, kueue.ClusterQueuePreemption{WithinClusterQueue: kueue.PreemptionPolicyLowerPriority}))
+		if err := l.client.Delete(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n2"}}); err != nil {
+			t.Fatal(err)
+		}
+		l.changeOffering(atomicInRacks("a", "b"))
+		drained := l.cordonForRemoval("n4")
+		l.submit(charged(prioritized(inOneRack("w", 2)), 8))
+		l.is("w", workloads.ReasonPodsTerminating, 1, keepsQuota)
+		for range 4 {
+			l.settle()
+		}
+		l.is("w", workloads.ReasonPodsTerminating, 1, keepsQuota)
+
+		var want []string
+		if returns {
+			l.update(drained, func() { drained.Spec = corev1.NodeSpec{} })
+			want = []string{"3"}
+		} else if err := l.client.Delete(t.Context(), drained); err != nil {
+			t.Fatal(err)
+		}
+		for range 3 {
+			l.settle()
+		}
+		if got := l.evicted(runners); !slices.Equal(got, want) {
+			t.Errorf("with the node back: %t, %q are evicted; want %q", returns, got, want)
+		}
+		if !returns {
 			l.is("w", assess.ReasonCapacityShort, 0, keepsQuota)
 		}
 	}

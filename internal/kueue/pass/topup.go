@@ -21,7 +21,7 @@ import (
 // topUp has the spare requests for these new nodes. A workload tries one each time that it gets quota.
 type topUp struct {
 	pods nodefit.PodSet
-	// until is when it is given up, unless a node is on its way by then.
+	// until is when it is given up, unless a node is on its way by then, or a machine on its way back to the stock.
 	until time.Time
 }
 
@@ -57,6 +57,9 @@ func (e *entry) awaitTopUp(policy *victims.Policy) {
 	}
 	if !e.history.topUp.isActive(e.world.Now) {
 		return
+	}
+	if e.expectsMachines() { // such a machine has no UpcomingNode, and would be removed again without the requests
+		e.history.topUp.until = e.world.Now.Add(topUpTimeout)
 	}
 	e.pass.requeueAt(e.world.Now.Add(inflight.Settle))
 	after := e.assessment
