@@ -328,8 +328,12 @@ func TestARequestForNewNodesStaysWhileAMachineReturns(t *testing.T) {
 		if returns {
 			l.update(drained, func() { drained.Spec = corev1.NodeSpec{} })
 			want = []string{"3"}
-		} else if err := l.client.Delete(t.Context(), drained); err != nil {
-			t.Fatal(err)
+		} else {
+			l.ready(1, "rack", "a")
+			l.cordonForRemoval("n5") // a machine of the other rack is no reason to wait
+			if err := l.client.Delete(t.Context(), drained); err != nil {
+				t.Fatal(err)
+			}
 		}
 		for range 3 {
 			l.settle()

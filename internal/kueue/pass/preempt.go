@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/utils/ptr"
@@ -115,7 +116,7 @@ func (e *entry) findVictims() {
 // isCertainlyBlocked reports whether no capacity is about to appear. The pods of Kueue's victims, the nodes and the counts have no order with
 // the workload's quota, so they get time to catch up. A launch that has failed has given them that time.
 func (e *entry) isCertainlyBlocked() bool {
-	if e.expectsMachines() {
+	if e.expectsMachines(labels.Everything()) {
 		e.history.blockedSince = time.Time{}
 		return false
 	}
@@ -147,14 +148,16 @@ func (e *entry) mayPreempt(queue *kueue.ClusterQueue) bool {
 }
 
 // expectsMachines reports whether a machine that the workload could use is on its way back to the stock. A cluster may always have such
-// machines, so that counts only for the time that one of them needs.
-func (e *entry) expectsMachines() bool {
+// machines, so that counts only for the time that one of them needs. The selector applies while a machine has a Node; then only its offering
+// is known.
+func (e *entry) expectsMachines(nodes labels.Selector) bool {
 	c := e.pass.cluster
 	if c.Now.Sub(e.w.QuotaReservedAt) >= inflight.ReturnTime {
 		return false
 	}
 	return slices.ContainsFunc(e.w.ConcernedSets(), func(set *assess.PodSet) bool {
-		return slices.ContainsFunc(c.reclaimed(), func(n *corev1.Node) bool { return set.Profile.MatchesLabels(n.Labels) }) ||
+		isUsable := func(n *corev1.Node) bool { return set.Profile.MatchesLabels(n.Labels) && nodes.Matches(labels.Set(n.Labels)) }
+		return slices.ContainsFunc(c.reclaimed(), isUsable) ||
 			slices.ContainsFunc(e.world.Matching(set), func(o *assess.Offering) bool { return c.isTerminatingIn(o.Name) })
 	})
 }

@@ -21,6 +21,8 @@ import (
 // topUp has the spare requests for these new nodes. A workload tries one each time that it gets quota.
 type topUp struct {
 	pods nodefit.PodSet
+	// domain has the label of the rack or zone of the victims, if the pods have to share one.
+	domain labels.Set
 	// until is when it is given up, unless a node is on its way by then, or a machine on its way back to the stock.
 	until time.Time
 }
@@ -58,8 +60,9 @@ func (e *entry) awaitTopUp(policy *victims.Policy) {
 	if !e.history.topUp.isActive(e.world.Now) {
 		return
 	}
-	if e.expectsMachines() { // such a machine has no UpcomingNode, and would be removed again without the requests
-		e.history.topUp.until = e.world.Now.Add(topUpTimeout)
+	// Such a machine has no UpcomingNode, and would be removed again without the requests.
+	if u := e.history.topUp; e.expectsMachines(u.domain.AsSelector()) {
+		u.until = e.world.Now.Add(topUpTimeout)
 	}
 	e.pass.requeueAt(e.world.Now.Add(inflight.Settle))
 	after := e.assessment
@@ -98,5 +101,5 @@ func (e *entry) planTopUp(policy *victims.Policy) *topUp {
 		}
 	}
 	pods := nodefit.PodSet{Name: set.Name, Profile: podsets.Select(set.Profile, domain), Count: set.Count}
-	return &topUp{pods: pods, until: e.world.Now.Add(topUpTimeout)}
+	return &topUp{pods: pods, domain: domain, until: e.world.Now.Add(topUpTimeout)}
 }
