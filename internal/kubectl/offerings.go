@@ -65,12 +65,10 @@ func (pb *planBuilder) offerings(demand *podneeds.Snapshot) []capacity.Offering 
 			o := t.Offering
 			o.Name = name + p.suffix(len(pools))
 			o.Labels, o.Allocatable = p.complete(t, examples[t.name], pb.prices)
-			if t.isPrepaid() {
-				o.Labels[labelPrepaid] = t.Name
-			}
+			o.Labels = t.withPrepaidLabel(o.Labels)
 			o.Taints = slices.Concat(t.Taints, p.taints)
 			if len(zones) > 0 {
-				o.Domains = zones
+				o.Domains = t.zonesAmong(zones)
 			}
 			o.Domains = slices.Clone(o.Domains)
 			for j := range o.Domains {

@@ -33,6 +33,7 @@ func (pb *planBuilder) nodePoolOfferings() (out []capacity.Offering) {
 		if nodes := running[kind(o.Labels)]; len(nodes) > 1 && !pb.prices.editedClasses {
 			correct(&o, nodes)
 		}
+		o.Labels = pb.prices.types[i].withPrepaidLabel(o.Labels)
 		if o.Labels[labelReservation] != "" {
 			o.Domains = slices.Clone(o.Domains)
 			o.Domains[0].Available = stock
@@ -44,9 +45,7 @@ func (pb *planBuilder) nodePoolOfferings() (out []capacity.Offering) {
 
 // limits returns what some running nodes leave of prepaid stock, of the reservations, and of the limits of the NodePools.
 func (pb *planBuilder) limits(running []*corev1.Node) (limits []plan.Limit) {
-	if pb.prices.nodePools == nil {
-		return pb.prices.prepaidLimits(running)
-	}
+	limits = pb.prepaidLimits(running)
 	for i := range pb.prices.types {
 		o := &pb.prices.types[i].Offering
 		if pb.prices.nodePools[o.Labels[nodepool.LabelNodePool]] != nil && o.Labels[labelReservation] != "" {

@@ -131,27 +131,30 @@ func (p *prices) typesOf(nodes []*corev1.Node) *prices {
 }
 
 // find returns the entry for a node, or nil. If there are several for its instance type, such as spot and on-demand, it prefers one with the node's
-// labels, and then one with its capacity type.
-func (p *prices) find(node *corev1.Node) (found *instanceType) {
+// labels, and then one with its capacity type. A reserved entry is only for a reserved node, as it is free.
+func (p *prices) find(node *corev1.Node) *instanceType {
 	name := node.Labels[corev1.LabelInstanceTypeStable]
 	sold := capacityTypeOf(node)
+	var byLabels, byCapacityType, first *instanceType
 	for i := range p.types {
 		t := &p.types[i]
-		if t.name != name {
+		if t.name != name || (wellknown.IsReserved(t.Labels) && !wellknown.IsReserved(node.Labels)) {
 			continue
 		}
-		same := true
-		for key, value := range t.Labels {
-			same = same && node.Labels[key] == value
-		}
-		if same {
+		sameLabels := labels.ValidatedSetSelector(t.Labels).Matches(labels.Set(node.Labels))
+		sameCapacityType := t.Labels[nodepool.LabelCapacityType] == sold
+		switch {
+		case sameLabels && sameCapacityType:
 			return t
-		}
-		if found == nil || t.Labels[nodepool.LabelCapacityType] == sold {
-			found = t
+		case sameLabels:
+			byLabels = cmp.Or(byLabels, t)
+		case sameCapacityType:
+			byCapacityType = t
+		default:
+			first = cmp.Or(first, t)
 		}
 	}
-	return found
+	return cmp.Or(byLabels, byCapacityType, first)
 }
 
 // lacksSpotPrice reports whether a spot node has the on-demand price of a list. A node that seems cheaper may cost more.
