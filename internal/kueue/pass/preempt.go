@@ -156,7 +156,9 @@ func (e *entry) expectsMachines(nodes labels.Selector) bool {
 		return false
 	}
 	return slices.ContainsFunc(e.w.ConcernedSets(), func(set *assess.PodSet) bool {
-		isUsable := func(n *corev1.Node) bool { return set.Profile.MatchesLabels(n.Labels) && nodes.Matches(labels.Set(n.Labels)) }
+		isUsable := func(n *corev1.Node) bool {
+			return set.Profile.MatchesLabels(n.Labels) && nodes.Matches(labels.Set(n.Labels))
+		}
 		return slices.ContainsFunc(c.reclaimed(), isUsable) ||
 			slices.ContainsFunc(e.world.Matching(set), func(o *assess.Offering) bool { return c.isTerminatingIn(o.Name) })
 	})
