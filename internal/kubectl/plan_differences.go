@@ -16,6 +16,7 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/capacity/eviction"
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/capacity/wellknown"
 	"github.com/drover-sh/drover/internal/providers/karpenter/nodepool"
 )
 
@@ -166,7 +167,7 @@ func (t *takeover) limitDelaysDrift(nodes []*corev1.Node) string {
 		}
 		for _, node := range nodes {
 			withCopy := used[name] + countedInLimits(node)[name]
-			if withCopy > limit && capacityTypeOf(node) != "reserved" { // a reserved node can be terminated first
+			if withCopy > limit && !wellknown.IsReserved(node.Labels) { // a reserved node can be terminated first
 				needed[name] = max(needed[name], withCopy)
 			}
 		}

@@ -168,11 +168,11 @@ func (p *prices) lacksSpotPrice(node *corev1.Node) bool {
 
 // lacksReservation reports whether a reserved node has the price of another capacity type. Its removal would not save that.
 func (p *prices) lacksReservation(node *corev1.Node) bool {
-	if capacityTypeOf(node) != "reserved" {
+	if !wellknown.IsReserved(node.Labels) {
 		return false
 	}
 	t := p.find(node)
-	return t != nil && t.Labels[nodepool.LabelCapacityType] != "reserved"
+	return t != nil && !wellknown.IsReserved(t.Labels)
 }
 
 func capacityTypeOf(node *corev1.Node) string {
